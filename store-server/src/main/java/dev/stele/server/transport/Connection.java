@@ -54,13 +54,14 @@ public final class Connection {
    */
   private volatile @Nullable String caller;
 
-  /** Used only on the channel's event loop, like the next three fields. */
+  /** Used only on the channel's event loop, like the next two fields. */
   private boolean paused;
 
   private boolean held;
 
   private long owedNanos;
-  private FairScheduler.@Nullable Share share;
+
+  private volatile FairScheduler.@Nullable Share share;
 
   private final AtomicBoolean closing = new AtomicBoolean();
 
@@ -260,22 +261,24 @@ public final class Connection {
       return;
     }
     try {
-      channel.eventLoop().execute(inTurn(task));
+      executeInTurn(task);
     } catch (RejectedExecutionException e) {
       // The event loop has just stopped.
       task.run();
     }
   }
 
-  /** Wraps a task for the event loop, so that it waits for this connection's turn. */
-  public Runnable inTurn(Runnable task) {
-    return () -> {
-      if (share == null) {
-        task.run();
-      } else {
-        share.runTask(task);
-      }
-    };
+  /**
+   * Runs {@code task} on the event loop, in this connection's turn and after its earlier tasks.
+   *
+   * @throws RejectedExecutionException if the loop has stopped
+   */
+  public void executeInTurn(Runnable task) {
+    if (share == null) {
+      channel.eventLoop().execute(task);
+    } else {
+      share.submit(task, channel.eventLoop());
+    }
   }
 
   /** Whether it has work that waits for its turn. Call on the event loop. */

@@ -2,13 +2,15 @@
 package dev.stele.server.transport;
 
 import dev.stele.server.port.Ticker;
-import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.NavigableSet;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -23,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * most credit, which they earn by being idle, so a light client stays fast beside thousands of busy
  * ones. The other half goes round robin, so none starves.
  *
- * <p>Used only on its event loop.
+ * <p>Used only on its event loop, except for {@link Share#submit}.
  */
 final class FairScheduler {
   static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
@@ -78,7 +80,8 @@ final class FairScheduler {
 
   /** The work of one connection. Its tasks run in order. */
   final class Share {
-    private final Queue<Runnable> tasks = new ArrayDeque<>(0);
+    private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+    private final Runnable announcement = this::runNextTask;
 
     /** The handler of the socket's latest readiness event, which replaces any earlier one. */
     private @Nullable Runnable io;
@@ -98,35 +101,48 @@ final class FairScheduler {
       return waiting;
     }
 
-    void runTask(Runnable task) {
-      if (!runAtOnce(task)) {
-        tasks.add(task);
+    /**
+     * Adds a task, from any thread. It need not pass through the queue of {@code loop}: if the
+     * connection has its turn now, the task runs in that turn. Under load, each further turn that a
+     * response needs would add the time of all other work on the loop.
+     *
+     * @throws RejectedExecutionException if the loop has stopped, and the task will not run
+     */
+    void submit(Runnable task, Executor loop) {
+      tasks.add(task);
+      try {
+        loop.execute(announcement);
+      } catch (RejectedExecutionException stopped) {
+        if (tasks.remove(task)) {
+          throw stopped;
+        }
+      }
+    }
+
+    private void runNextTask() {
+      if (!tasks.isEmpty() && mayRunNow()) {
+        runQueuedTask();
       }
     }
 
     void runIo(Runnable handler) {
-      if (!runAtOnce(handler)) {
+      if (mayRunNow()) {
+        run(handler);
+      } else {
         io = handler;
       }
     }
 
     /** Returns false if the connection waits instead. */
-    private boolean runAtOnce(Runnable work) {
-      if (waiting) {
-        return false;
+    private boolean mayRunNow() {
+      if (waiting || exempt) {
+        return !waiting;
       }
-      if (exempt) {
-        work.run();
-        return true;
-      }
-      long now = ticker.nanos();
-      creditNanos = Math.min(CREDIT_MAX_NANOS, creditNanos + now - idleSinceNanos);
+      creditNanos = Math.min(CREDIT_MAX_NANOS, creditNanos + ticker.nanos() - idleSinceNanos);
       if (hasWaiting() || spentNanos >= TURN_NANOS) {
         enqueue();
-        return false;
       }
-      run(work, now);
-      return true;
+      return !waiting;
     }
 
     private void enqueue() {
@@ -143,10 +159,10 @@ final class FairScheduler {
       Runnable handler = io;
       io = null;
       if (handler != null) {
-        run(handler, ticker.nanos());
+        run(handler);
       }
       while (!tasks.isEmpty()) {
-        run(tasks.remove(), ticker.nanos());
+        runQueuedTask();
         if (!exempt && !tasks.isEmpty() && spentNanos >= untilSpentNanos) {
           enqueue();
           return;
@@ -154,7 +170,15 @@ final class FairScheduler {
       }
     }
 
-    private void run(Runnable work, long beganNanos) {
+    private void runQueuedTask() {
+      Runnable task = tasks.poll();
+      if (task != null) {
+        run(task);
+      }
+    }
+
+    private void run(Runnable work) {
+      long beganNanos = ticker.nanos();
       try {
         work.run();
       } catch (RuntimeException | Error e) {
@@ -163,7 +187,7 @@ final class FairScheduler {
       }
       idleSinceNanos = ticker.nanos();
       long nanos = idleSinceNanos - beganNanos;
-      spentNanos += nanos;
+      spentNanos += exempt ? 0 : nanos;
       // Anything longer is usually a pause of the whole process.
       creditNanos = Math.max(0, creditNanos - PRICE * Math.min(nanos, 4 * TURN_NANOS));
     }

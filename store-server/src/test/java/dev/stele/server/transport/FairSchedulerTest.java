@@ -34,14 +34,15 @@ final class FairSchedulerTest {
   }
 
   private void flood(List<Share> shares) {
-    shares.forEach(share -> IntStream.range(0, 10).forEach(i -> share.runTask(work("flood"))));
+    shares.forEach(
+        share -> IntStream.range(0, 10).forEach(i -> share.submit(work("flood"), Runnable::run)));
   }
 
   @Test
   void workRunsAtOnceUntilTheTurnIsUsedUpAndThenInOrder() {
     Share share = scheduler.newShare();
     List<String> names = IntStream.range(0, 10).mapToObj(Integer::toString).toList();
-    names.forEach(name -> share.runTask(work(name)));
+    names.forEach(name -> share.submit(work(name), Runnable::run));
     assertThat(ran).containsExactly("0", "1", "2");
     assertThat(share.isWaiting()).isTrue();
     turn();
@@ -66,11 +67,26 @@ final class FairSchedulerTest {
   }
 
   @Test
+  void tasksThatAConnectionSubmitsInItsTurnRunInThatTurnAndInOrder() {
+    Share light = scheduler.newShare();
+    ticker.advanceMillis(1_000);
+    flood(shares(100));
+    ran.clear();
+    List<Runnable> loopQueue = new ArrayList<>();
+    light.runIo(() -> light.submit(() -> ran.add("flush"), loopQueue::add));
+    light.submit(() -> ran.add("write"), loopQueue::add);
+    turn();
+    assertThat(ran).startsWith("write", "flush");
+    loopQueue.forEach(Runnable::run);
+    assertThat(light.isWaiting()).isFalse();
+  }
+
+  @Test
   void connectionsWithMuchCreditDoNotStarveOneWithout() {
     List<Share> rested = shares(5);
     ticker.advanceMillis(60_000);
     flood(rested);
-    scheduler.newShare().runTask(work("new"));
+    scheduler.newShare().submit(work("new"), Runnable::run);
     IntStream.rangeClosed(0, rested.size()).forEach(i -> turn());
     assertThat(ran).contains("new");
     assertThat(scheduler.hasWaiting()).isTrue();
@@ -81,7 +97,7 @@ final class FairSchedulerTest {
     Share peer = scheduler.newShare();
     peer.exempt();
     flood(shares(10));
-    peer.runTask(work("peer"));
+    peer.submit(work("peer"), Runnable::run);
     assertThat(ran).endsWith("peer");
   }
 
@@ -89,7 +105,7 @@ final class FairSchedulerTest {
   void onlyTheLatestReadinessEventOfAWaitingSocketIsHandled() {
     flood(shares(1));
     Share share = scheduler.newShare();
-    share.runTask(work("task"));
+    share.submit(work("task"), Runnable::run);
     share.runIo(work("earlier"));
     share.runIo(work("latest"));
     while (scheduler.hasWaiting()) {

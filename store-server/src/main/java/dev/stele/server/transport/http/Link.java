@@ -50,7 +50,11 @@ final class Link {
    * stopped drops it: its connections are closed, and their calls cancelled.
    */
   void execute(Runnable task) {
-    executeOutOfTurn(connection.inTurn(task));
+    try {
+      connection.executeInTurn(task);
+    } catch (RejectedExecutionException stopped) {
+      // See above.
+    }
   }
 
   /** As {@link #execute}, but ahead of the waiting tasks: for one that holds unreserved memory. */
