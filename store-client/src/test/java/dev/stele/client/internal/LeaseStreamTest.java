@@ -160,6 +160,34 @@ final class LeaseStreamTest {
   }
 
   @Test
+  void leaseSurvivesWhenEveryResponseTakesLongerThanTheTimeout() {
+    cluster.a.leases.renews = false;
+    cluster.b.leases.renews = false;
+    LeaseHandle lease = held(cluster.client("a:1", "b:1"));
+    pass(3_334);
+    FakeLeases.Stream slow = cluster.a.leases.last();
+    for (int round = 0; round < 10; round++) {
+      KeepAliveRequest request = slow.requests.get(slow.requests.size() - 1);
+      pass(3_000);
+      slow.renewsAll(request);
+    }
+    assertThat(lease.state()).isEqualTo(LeaseState.HELD);
+    assertThat(cluster.b.leases.streams).isNotEmpty().allMatch(stream -> stream.gone);
+  }
+
+  @Test
+  void streamThatTimedOutIsClosedOnceAnotherWorks() {
+    cluster.a.leases.renews = false;
+    LeaseHandle lease = held(cluster.client("a:1", "b:1"));
+    pass(3_334);
+    FakeLeases.Stream silent = cluster.a.leases.last();
+    cluster.a.leases.renews = true;
+    pass(2_000);
+    assertThat(silent.gone).isTrue();
+    assertThat(lease.state()).isEqualTo(LeaseState.HELD);
+  }
+
+  @Test
   void renewalsFollowTheLeaderHint() {
     StoreClient client = cluster.client("a:1", "b:1", "c:1");
     LeaseHandle lease = held(client);

@@ -96,6 +96,7 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   void answered(KeepAliveStream stream, long sentNanos, long now) {
     retries().succeeded(stream.endpoint());
     stream.endpoint().served(now);
+    cancelOverdue();
     roundTripNanos = now - sentNanos;
     timeouts = 0;
   }
@@ -139,6 +140,12 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
    */
   @Override
   protected boolean isWorthRetrying(CallFailure failure) {
+    return true;
+  }
+
+  /** When all nodes are overloaded, a new connection is slower than the one that timed out. */
+  @Override
+  protected boolean awaitsLateResponses() {
     return true;
   }
 
@@ -262,6 +269,17 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     @Override
     protected void ready() {
       connection.renewer().connectionChanged();
+    }
+
+    @Override
+    protected void receivedLate(KeepAliveResponse message) {
+      if (message.getRenewalsList().stream().anyMatch(Renewal::hasRenewedTtlMillis)) {
+        connection.returnToOverdue();
+        connection.renewer().connectionBroke("lease renewals are slow (" + endpoint() + ")");
+        received(message);
+      } else {
+        request(1);
+      }
     }
 
     @Override

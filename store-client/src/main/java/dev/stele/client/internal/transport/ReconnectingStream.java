@@ -36,6 +36,10 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
   private final Scheduler scheduler;
   private final RetryPolicy retries;
   private @Nullable C current;
+
+  /** A call that timed out. It stays open until a later one works, as its node may only be slow. */
+  private @Nullable C overdue;
+
   private boolean backingOff;
   private boolean closed;
 
@@ -70,6 +74,11 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
   /** How long a connection may serve nothing before it is replaced. */
   protected long reconnectNanos() {
     return EndpointConnection.RECONNECT_NANOS;
+  }
+
+  /** Whether a call that timed out stays open; see {@link Call#receivedLate}. */
+  protected boolean awaitsLateResponses() {
+    return false;
   }
 
   /** The back-off is over: opens a stream if one is still needed. */
@@ -112,10 +121,29 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
   /** Ends the call, so that what was sent still arrives. */
   public void end() {
+    cancelOverdue();
     C open = current;
     if (open != null) {
       current = null;
       open.end();
+    }
+  }
+
+  /** Call when the current call has proved to work. */
+  protected void cancelOverdue() {
+    if (overdue != null) {
+      overdue.cancel("the call timed out");
+      overdue = null;
+    }
+  }
+
+  /** Makes the call that timed out the current one again. */
+  protected void returnToOverdue() {
+    C replaced = current;
+    current = overdue;
+    overdue = null;
+    if (replaced != null) {
+      replaced.cancel("an earlier call has responded");
     }
   }
 
@@ -126,12 +154,19 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
   /** Handles a call that is no longer usable. */
   public void broken(Call<?, ?> ended, CallFailure failure) {
+    if (ended == overdue) {
+      cancelOverdue();
+    }
     C call = current;
     if (call == null || call != ended) {
       return;
     }
     current = null;
-    ended.cancel(String.valueOf(failure.exception().getMessage()));
+    if (ended.silentNanos > 0 && overdue == null && awaitsLateResponses()) {
+      overdue = call;
+    } else {
+      ended.cancel(String.valueOf(failure.exception().getMessage()));
+    }
     if (closed) {
       return;
     }
@@ -147,6 +182,7 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     if (failure.isOutage()) {
       ended.endpoint().unserved(now - ended.silentNanos, reconnectNanos());
     }
+    ended.silentNanos = 0;
     long delayNanos = retries.delayNanos(RetryPolicy.retryAfterNanos(failure.exception()), now);
     backingOff = true;
     LOG.atDebug()
@@ -196,6 +232,9 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
     /** Handles a message from the epoch that this client reads from. */
     protected abstract void received(A message);
+
+    /** Handles such a message after the call has timed out, if the stream awaits those. */
+    protected void receivedLate(A message) {}
 
     /** Called when the stream can send without buffering. */
     protected abstract void ready();
@@ -272,6 +311,8 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
           () -> {
             if (isCurrent() && isOfThisEpoch(header(message))) {
               received(message);
+            } else if (stream.overdue == this && isOfThisEpoch(header(message))) {
+              receivedLate(message);
             }
           });
     }
