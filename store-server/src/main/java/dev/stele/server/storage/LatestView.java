@@ -27,7 +27,6 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.ToLongBiFunction;
@@ -44,11 +43,11 @@ final class LatestView implements View {
   /** Each write replaces its session, so a larger cache does not keep sessions longer. */
   private static final long SESSION_BYTES = 8L << 20;
 
-  /** Objects of this size die young. Older rows move off the heap. */
+  /** Objects of this size die young. Small facts are also cached off the heap. */
   private static final long ROW_OBJECT_BYTES = 128L << 10;
 
   private final RowCache<Key, Row> rows;
-  private final OffHeapRows olderRows;
+  private final OffHeapRows offHeapRows;
   private final RowCache<SessionId, Session> sessions;
 
   // Created once: without C2, each capturing lambda costs a call into the JVM.
@@ -73,26 +72,28 @@ final class LatestView implements View {
    */
   LatestView(long cacheBytes, RefCount uses, MemTables memTables) {
     long objectBytes = Math.min(cacheBytes, ROW_OBJECT_BYTES);
-    olderRows = new OffHeapRows(cacheBytes - objectBytes);
-    rows = new RowCache<>(objectBytes, LatestView::rowBytes, olderRows::put);
+    offHeapRows = new OffHeapRows(cacheBytes - objectBytes);
+    rows = new RowCache<>(objectBytes, LatestView::rowBytes);
     sessions =
         new RowCache<>(
-            cacheBytes == 0 ? 0 : Math.max(cacheBytes, SESSION_BYTES),
-            LatestView::sessionBytes,
-            (id, session) -> {});
+            cacheBytes == 0 ? 0 : Math.max(cacheBytes, SESSION_BYTES), LatestView::sessionBytes);
     this.uses = uses;
     this.memTables = memTables;
   }
 
-  /** An older row can be stale only while {@link #rows} has its key, and then it is not read. */
   private Optional<Row> load(Key key) {
-    Row older = olderRows.get(key);
-    return older != null ? Optional.of(older) : ask(view -> view.row(key));
+    Row cached = offHeapRows.get(key);
+    if (cached != null) {
+      return Optional.of(cached);
+    }
+    Optional<Row> stored = ask(view -> view.row(key));
+    offHeapRows.put(key, stored);
+    return stored;
   }
 
   /** Any thread. */
   long offHeapBytes() {
-    return olderRows.allocatedBytes();
+    return offHeapRows.allocatedBytes();
   }
 
   private static long rowBytes(Key key, Optional<Row> row) {
@@ -107,7 +108,12 @@ final class LatestView implements View {
   /** Updates the caches after a commit. */
   void committed(EntryEffects effects) {
     for (Change change : effects.changes()) {
-      rows.put(change.key(), Optional.of(change.row()));
+      Optional<Row> written = Optional.of(change.row());
+      if (offHeapRows.put(change.key(), written)) {
+        rows.remove(change.key());
+      } else {
+        rows.put(change.key(), written);
+      }
       tally(change.row());
       if (change.key().kind().equals(KindNames.AUTH) && effects.meta().hasPermissions()) {
         // The entry that raises the level may also delete facts that users had of this kind. So the
@@ -283,17 +289,12 @@ final class LatestView implements View {
     private final LinkedHashMap<K, Optional<V>> rows = new LinkedHashMap<>(1024, 0.75f, true);
     private final long maxBytes;
     private final ToLongBiFunction<K, Optional<V>> payloadBytes;
-    private final BiConsumer<K, Optional<V>> evicted;
     private long bytes;
 
     /**
      * @param payloadBytes approximate size of a key and its row
      */
-    RowCache(
-        long maxBytes,
-        ToLongBiFunction<K, Optional<V>> payloadBytes,
-        BiConsumer<K, Optional<V>> evicted) {
-      this.evicted = evicted;
+    RowCache(long maxBytes, ToLongBiFunction<K, Optional<V>> payloadBytes) {
       this.maxBytes = maxBytes;
       this.payloadBytes = payloadBytes;
     }
@@ -321,12 +322,18 @@ final class LatestView implements View {
       }
     }
 
+    void remove(K key) {
+      Optional<V> before = rows.remove(key);
+      if (before != null) {
+        bytes -= sizeBytes(key, before);
+      }
+    }
+
     private void dropEldest() {
       Iterator<Map.Entry<K, Optional<V>>> eldest = rows.entrySet().iterator();
       while (bytes > maxBytes) {
         Map.Entry<K, Optional<V>> entry = eldest.next();
         bytes -= sizeBytes(entry.getKey(), entry.getValue());
-        evicted.accept(entry.getKey(), entry.getValue());
         eldest.remove();
       }
     }

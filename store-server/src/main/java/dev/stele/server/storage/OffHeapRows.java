@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Caches small facts in encoded form, off the heap. As objects, each write would be promoted to the
- * old generation. The records form a ring that overwrites the oldest, and the index has one record
+ * old generation. The records form a ring that overwrites the oldest, and the index has two records
  * for each hash. Used by one thread.
  */
 final class OffHeapRows {
@@ -33,6 +33,8 @@ final class OffHeapRows {
   private final @Nullable ByteBuffer[] pages;
   private final int slots;
   private final BinaryWriter encoded = new BinaryWriter(256);
+
+  private final byte[] storedKey = new byte[ROW_MAX_BYTES];
 
   /** The position of each slot's record, or 0. */
   private @Nullable ByteBuffer index;
@@ -53,10 +55,11 @@ final class OffHeapRows {
   }
 
   @Nullable Row get(Key key) {
-    long position = find(key);
-    if (position == 0) {
+    int slot = find(key);
+    if (slot < 0) {
       return null;
     }
+    long position = index().getLong(slot);
     ByteBuffer page = page(position);
     int at = offset(position);
     byte[] value = new byte[page.getShort(at + 4)];
@@ -68,43 +71,67 @@ final class OffHeapRows {
     }
   }
 
-  /** Replaces the row of {@code key}, or only forgets it if the new one is not a small fact. */
-  void put(Key key, Optional<Row> row) {
+  /**
+   * Replaces the row of {@code key}. If the new one is not a small fact, only forgets the old one
+   * and returns false.
+   */
+  boolean put(Key key, Optional<Row> row) {
     byte[] name = key.bytes().unsafeArray();
+    int slot = find(key);
     if (pages.length == 0
         || row.isEmpty()
         || !(row.get() instanceof Fact fact)
         || name.length + fact.body().length() > ROW_MAX_BYTES) {
-      if (find(key) != 0) {
-        index().putLong(slot(key), 0);
+      if (slot >= 0) {
+        index().putLong(slot, 0);
       }
-      return;
+      return false;
     }
     encoded.clear();
     RowCodec.write(fact, encoded);
     int size = HEADER_BYTES + name.length + encoded.length();
-    long position = find(key);
+    long position = slot < 0 ? 0 : index().getLong(slot);
     if (position == 0 || page(position).getShort(offset(position)) < size) {
       position = append(size + SLACK_BYTES);
-      index().putLong(slot(key), position);
+      index().putLong(slot < 0 ? olderSlot(key) : slot, position);
     }
     ByteBuffer page = page(position);
     int at = offset(position);
     page.putShort(at + 2, (short) name.length).putShort(at + 4, (short) encoded.length());
     page.put(at + HEADER_BYTES, name);
     encoded.copyTo(page, at + HEADER_BYTES + name.length);
+    return true;
   }
 
-  /** The position of the record of {@code key}, or 0. */
-  private long find(Key key) {
-    long position = index == null ? 0 : index.getLong(slot(key));
+  /** The offset of the slot of {@code key} in the index, or -1. */
+  private int find(Key key) {
+    if (index == null) {
+      return -1;
+    }
+    int first = firstSlot(key);
+    if (holds(index.getLong(first), key)) {
+      return first;
+    }
+    return holds(index.getLong(first + Long.BYTES), key) ? first + Long.BYTES : -1;
+  }
+
+  private boolean holds(long position, Key key) {
     if (position == 0 || end - position > (long) pages.length * PAGE_BYTES) {
-      return 0;
+      return false;
     }
     ByteBuffer page = page(position);
-    byte[] stored = new byte[page.getShort(offset(position) + 2)];
-    page.get(offset(position) + HEADER_BYTES, stored);
-    return Arrays.equals(stored, key.bytes().unsafeArray()) ? position : 0;
+    byte[] name = key.bytes().unsafeArray();
+    if (page.getShort(offset(position) + 2) != name.length) {
+      return false;
+    }
+    page.get(offset(position) + HEADER_BYTES, storedKey, 0, name.length);
+    return Arrays.equals(storedKey, 0, name.length, name, 0, name.length);
+  }
+
+  private int olderSlot(Key key) {
+    int first = firstSlot(key);
+    int second = first + Long.BYTES;
+    return index().getLong(first) <= index().getLong(second) ? first : second;
   }
 
   private long append(int capacity) {
@@ -115,10 +142,10 @@ final class OffHeapRows {
     return position;
   }
 
-  private int slot(Key key) {
+  private int firstSlot(Key key) {
     // Similar keys have similar hash codes.
     long mixed = Integer.toUnsignedLong(key.hashCode() * 0x9e3779b9);
-    return (int) ((mixed * slots) >>> Integer.SIZE) * Long.BYTES;
+    return (int) ((mixed * (slots / 2)) >>> Integer.SIZE) * 2 * Long.BYTES;
   }
 
   private static int offset(long position) {

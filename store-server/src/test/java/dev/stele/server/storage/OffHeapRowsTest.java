@@ -66,6 +66,6 @@ final class OffHeapRowsTest {
     }
     assertThat(rows.allocatedBytes()).isLessThan(2 << 20);
     assertThat(IntStream.range(0, 1_000).filter(i -> rows.get(key(i)) != null).count())
-        .isGreaterThan(950);
+        .isGreaterThan(995);
   }
 }

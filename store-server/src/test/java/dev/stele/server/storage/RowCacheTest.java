@@ -23,8 +23,7 @@ final class RowCacheTest {
           MAX_BYTES,
           (key, row) ->
               key.bytes().length()
-                  + (row.isPresent() && row.get() instanceof Fact fact ? fact.body().length() : 0),
-          (key, row) -> {});
+                  + (row.isPresent() && row.get() instanceof Fact fact ? fact.body().length() : 0));
   private final List<Key> asked = new ArrayList<>();
 
   @Test
