@@ -10,7 +10,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated
 final class RehearseCommandTest {
   @Test
-  void aRehearsalStartsNodesUsesThemAndEnds() {
+  void aRehearsalStartsNodesAndEnds() {
     CliRun.Result result = new CliRun().run("rehearse");
     assertThat(result.code()).isZero();
     assertThat(result.out()).isEmpty();
