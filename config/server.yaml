@@ -242,7 +242,7 @@ tls:
 storage:
   # Off-heap memory for caching disk blocks.
   # STELE_STORAGE_BLOCK_CACHE: a size from 1MiB to 64GiB
-  block-cache: 12MiB
+  block-cache: 8MiB
 
   # Off-heap memory for caching frequently written facts.
   # STELE_STORAGE_ROW_CACHE: a size from 0B to 1GiB

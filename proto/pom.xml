@@ -69,6 +69,8 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
+          <!-- A JVM keeps the names of local variables in memory. -->
+          <debuglevel>source,lines</debuglevel>
           <showWarnings>false</showWarnings>
           <showDeprecation>false</showDeprecation>
           <compilerArgs combine.self="override">

@@ -141,7 +141,7 @@ public final class WriteBatches {
     private static final Logger LOG = LoggerFactory.getLogger(MemTableBatch.class);
 
     /** The size at which a batch of history ends. */
-    private static final int HISTORY_BYTES = 512 << 10;
+    private static final int HISTORY_BYTES = 256 << 10;
 
     private final int factsId;
     private final int historyId;
