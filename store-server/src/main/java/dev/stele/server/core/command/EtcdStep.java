@@ -47,8 +47,8 @@ public sealed interface EtcdStep permits EtcdStep.Put, EtcdStep.Delete, EtcdStep
     }
 
     @Override
-    public long
-        weight() { // A kept value also stays in memory, for which an entry has a smaller budget.
+    public long weight() {
+      // A kept value also stays in memory, for which an entry has a smaller budget.
       long own = ignoreValue ? (long) Weight.REWRITE * Weight.ETCD_FACT : Weight.ETCD_FACT;
       // The permission check may scan the keys of the lease.
       return lease == EtcdKeys.NO_LEASE ? own : own + Weight.LEASE_END;

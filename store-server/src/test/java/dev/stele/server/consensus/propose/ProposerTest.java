@@ -318,6 +318,15 @@ final class ProposerTest {
   }
 
   @Test
+  void fewEtcdPutsThatKeepTheirValueShareAnEntry() {
+    for (int i = 0; i < 100; i++) {
+      send(EtcdTxn.of(new EtcdStep.Put(Bytes.utf8("k" + i), Bytes.EMPTY, 0, true, false, false)));
+    }
+    work();
+    assertThat(submitted.get(0).commands()).hasSize(16);
+  }
+
+  @Test
   void belowLevelFourAnEntryEndsWithItsFirstScan() {
     level = 3;
     send(put(1));
