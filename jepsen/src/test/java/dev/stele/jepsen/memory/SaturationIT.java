@@ -54,7 +54,7 @@ final class SaturationIT {
   private List<Integer> ports;
   private List<Endpoint> endpoints;
   private Catalog catalog;
-  private int refusedConnections;
+  private final Map<String, Integer> refusedConnections = new TreeMap<>();
 
   /** A load on one node, whose clients disconnect at {@code endNanos}. */
   private record Wave(int port, Load.Held held, long endNanos) {}
@@ -92,15 +92,15 @@ final class SaturationIT {
     System.out.printf(
         "seed %s, heap %s MiB, %s s, %s shapes%n", SEED, HEAP_MIB, SECONDS, shapes.size());
     survives(() -> mix(shapes));
-    System.out.println("outcomes " + outcomes);
+    System.out.println("outcomes " + outcomes + ", refused connections " + refusedConnections);
     assertThat(unexpected).as("errors that are not retryable").isEmpty();
     double counted = 0;
     for (int port : ports) {
       counted += metric(port, "stele_rejected_total", "TOO_MANY_CONNECTIONS");
     }
     assertThat(counted)
-        .as("connections refused on accept")
-        .isGreaterThanOrEqualTo(refusedConnections);
+        .as("connections that were closed without a byte: %s", refusedConnections)
+        .isGreaterThanOrEqualTo(refusedConnections.values().stream().mapToInt(it -> it).sum());
   }
 
   @Test
@@ -241,7 +241,7 @@ final class SaturationIT {
       if (!mayBeCut
           && call.wasCut()
           && connections.get(i % connections.size()).greeting().wasRefused()) {
-        refusedConnections += i < connections.size() ? 1 : 0;
+        refusedConnections.merge(load.toString(), i < connections.size() ? 1 : 0, Integer::sum);
         continue;
       }
       outcomes.merge(state, 1L, Long::sum);

@@ -147,6 +147,12 @@ public final class Connection {
     }
   }
 
+  /** Closes the connection at once, because there is no memory even to reject its request. */
+  public void shed() {
+    all.refused.increment();
+    cut(channel);
+  }
+
   /** Bypasses the HTTP/2 handler, which would wait for all streams. */
   private static void cut(Channel own) {
     own.unsafe().close(own.voidPromise());

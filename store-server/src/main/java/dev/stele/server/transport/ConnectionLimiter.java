@@ -62,7 +62,7 @@ public final class ConnectionLimiter {
   private final ScheduledExecutorService timer;
   final TlsAcceptor tls;
   final MemoryBudget budget;
-  private final Counter refused;
+  final Counter refused;
   private final AtomicInteger open = new AtomicInteger();
   private final AtomicInteger beyondLimit = new AtomicInteger();
   final AtomicInteger plaintext = new AtomicInteger();

@@ -457,7 +457,11 @@ final class Http1Handler extends ChannelDuplexHandler {
     @Override
     void release(boolean sent) {
       if (!sent) {
-        Link.cut(link.channel);
+        if (isRefused()) {
+          link.connection.shed();
+        } else {
+          Link.cut(link.channel);
+        }
         return;
       }
       unconsumed = 0;

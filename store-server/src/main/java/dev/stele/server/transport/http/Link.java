@@ -30,7 +30,7 @@ final class Link {
     this.connection = Connection.of(channel);
     this.runtime = runtime;
     this.attributes = connection.attributes();
-    partialInput = new PartialInput(connection.memory());
+    partialInput = new PartialInput(connection);
   }
 
   long largestReservation() {

@@ -4,6 +4,7 @@ package dev.stele.server.transport.http;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
+import dev.stele.server.transport.Connection;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
@@ -20,13 +21,15 @@ final class PartialInput extends ChannelInboundHandlerAdapter {
   /** The buffer grows by doubling, and headers are also decoded to strings. */
   private static final int COPIES = 2;
 
+  private final Connection connection;
   private final Account memory;
   private @Nullable Reservation held;
   private int unparsed;
   private int lastRead;
 
-  PartialInput(Account memory) {
-    this.memory = memory;
+  PartialInput(Connection connection) {
+    this.connection = connection;
+    memory = connection.memory();
   }
 
   /** The decoder has passed on a head or data of about {@code bytes}. */
@@ -54,7 +57,7 @@ final class PartialInput extends ChannelInboundHandlerAdapter {
       held.adjust((long) COPIES * unparsed);
       if (memory.isOverdrawn()) {
         memory.rejected();
-        Link.cut(context.channel());
+        connection.shed();
       }
     } else if (held != null) {
       held.close();
