@@ -153,7 +153,9 @@ public final class WriteBatches {
     private final int metaId;
     private final BinaryWriter key = new BinaryWriter(16);
     private final BinaryWriter value = new BinaryWriter(1024);
-    private final WriteBatches batch = new WriteBatches(2 * HISTORY_BYTES);
+
+    /** The facts of a full memtable fit without a copy. */
+    private final WriteBatches batch = new WriteBatches(1 << 20);
 
     /** The format of the store, including what was encoded. */
     private int format;
