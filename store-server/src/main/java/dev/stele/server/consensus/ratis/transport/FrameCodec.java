@@ -34,6 +34,12 @@ final class FrameCodec extends ByteToMessageDecoder {
   /** Kind and call of each frame. */
   static final int HEADER_BYTES = 1 + Long.BYTES;
 
+  /** Encoding into a direct buffer allocates more than such a message has, so it is copied. */
+  private static final int SMALL_BYTES = 2 << 10;
+
+  private static final ThreadLocal<byte[]> SCRATCH =
+      ThreadLocal.withInitial(() -> new byte[SMALL_BYTES]);
+
   private int maxBytes = MAX_HANDSHAKE_BYTES;
   private Runnable partial = () -> {};
 
@@ -74,6 +80,11 @@ final class FrameCodec extends ByteToMessageDecoder {
     int bytes = message.getSerializedSize();
     ByteBuf frame = begin(allocator, kind, call, bytes);
     try {
+      if (bytes <= SMALL_BYTES) {
+        byte[] scratch = SCRATCH.get();
+        message.writeTo(CodedOutputStream.newInstance(scratch, 0, bytes));
+        return frame.writeBytes(scratch, 0, bytes);
+      }
       int at = frame.writerIndex();
       CodedOutputStream out = CodedOutputStream.newInstance(frame.nioBuffer(at, bytes));
       message.writeTo(out);
