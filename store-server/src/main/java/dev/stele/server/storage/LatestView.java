@@ -92,8 +92,8 @@ final class LatestView implements View {
   }
 
   /** Any thread. */
-  long offHeapBytes() {
-    return offHeapRows.allocatedBytes();
+  OffHeapRows offHeapRows() {
+    return offHeapRows;
   }
 
   private static long rowBytes(Key key, Optional<Row> row) {
@@ -105,7 +105,7 @@ final class LatestView implements View {
     return SessionId.BYTES + (session.isPresent() ? session.get().heapBytes() : 0);
   }
 
-  /** Updates the caches after a commit. */
+  /** Updates the caches. Call before snapshots can see the effects. */
   void committed(EntryEffects effects) {
     for (Change change : effects.changes()) {
       Optional<Row> written = Optional.of(change.row());

@@ -15,7 +15,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Caches small facts in encoded form, off the heap. As objects, each write would be promoted to the
  * old generation. The records form a ring that overwrites the oldest, and the index has two records
- * for each hash. Used by one thread.
+ * for each hash.
+ *
+ * <p>Thread-safe. Each change must be {@link #put} here before any snapshot includes it.
  */
 final class OffHeapRows {
   /** The ring grows by pages, and no record spans two. */
@@ -54,7 +56,13 @@ final class OffHeapRows {
     return allocatedBytes;
   }
 
-  @Nullable Row get(Key key) {
+  /** The row of {@code key} in the state at {@code revision}, if that is still its latest row. */
+  @Nullable Row get(Key key, long revision) {
+    Row latest = get(key);
+    return latest != null && latest.modified().revision() <= revision ? latest : null;
+  }
+
+  synchronized @Nullable Row get(Key key) {
     int slot = find(key);
     if (slot < 0) {
       return null;
@@ -75,7 +83,7 @@ final class OffHeapRows {
    * Replaces the row of {@code key}. If the new one is not a small fact, only forgets the old one
    * and returns false.
    */
-  boolean put(Key key, Optional<Row> row) {
+  synchronized boolean put(Key key, Optional<Row> row) {
     byte[] name = key.bytes().unsafeArray();
     int slot = find(key);
     if (pages.length == 0

@@ -195,6 +195,7 @@ public final class RocksStateStore implements StateStore {
     return new ReadSnapshot(
         pinned,
         permissions,
+        latest.offHeapRows(),
         () -> {
           pinned.uses().done();
           uses.done();
@@ -225,6 +226,7 @@ public final class RocksStateStore implements StateStore {
     try {
       StateVersion before = memTables.current();
       requireBeyond(before.applied(), entry);
+      latest.committed(effects);
       long bytes = memTables.lay(entry, effects);
       progress = EntryProgress.NONE;
       committed(before.meta(), effects, bytes);
@@ -238,6 +240,7 @@ public final class RocksStateStore implements StateStore {
     uses.beginOrThrow(NAME);
     try {
       StoreMeta before = memTables.current().meta();
+      latest.committed(effects);
       memTables.layPart(newProgress, effects);
       progress = newProgress;
       committed(before, effects, 0);
@@ -247,7 +250,6 @@ public final class RocksStateStore implements StateStore {
   }
 
   private void committed(StoreMeta before, EntryEffects effects, long unwrittenBytes) {
-    latest.committed(effects);
     flushTrigger.ifPresent(trigger -> trigger.committed(effects.changes().size(), unwrittenBytes));
     if (effects.meta().floor() != before.floor()) {
       floorListener.run();
@@ -431,7 +433,7 @@ public final class RocksStateStore implements StateStore {
 
   /** The memory of the row cache outside the heap. Any thread. */
   public long rowCacheBytes() {
-    return latest.offHeapBytes();
+    return latest.offHeapRows().allocatedBytes();
   }
 
   /** How many entries had to wait for RocksDB since the start. Any thread. */

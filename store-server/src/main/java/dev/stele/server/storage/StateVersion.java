@@ -303,13 +303,16 @@ final class StateVersion {
     private final MergedView view;
     private final RefCount calls;
     private final PermissionsCache known;
+    private final OffHeapRows cache;
 
     /**
      * @param pinned in use by the caller
      * @param known what callers may do
      * @param whenReleased runs when this is closed and no call is in progress
      */
-    ReadSnapshot(StateVersion pinned, PermissionsCache known, Runnable whenReleased) {
+    ReadSnapshot(
+        StateVersion pinned, PermissionsCache known, OffHeapRows cache, Runnable whenReleased) {
+      this.cache = cache;
       this.pinned = pinned;
       this.view = pinned.view();
       this.known = known;
@@ -348,7 +351,8 @@ final class StateVersion {
     public Optional<Row> row(Key key) {
       calls.beginOrThrow(NAME);
       try {
-        return view.row(key);
+        Row cached = cache.get(key, pinned.meta().revision());
+        return cached != null ? Optional.of(cached) : view.row(key);
       } finally {
         calls.done();
       }

@@ -59,6 +59,15 @@ final class OffHeapRowsTest {
   }
 
   @Test
+  void aRowIsHiddenFromEarlierRevisions() {
+    OffHeapRows rows = new OffHeapRows(1 << 20);
+    Fact fact = fact(key(1), 7, 10);
+    rows.put(key(1), Optional.of(fact));
+    assertThat(rows.get(key(1), 6)).isNull();
+    assertThat(rows.get(key(1), 7)).isEqualTo(fact);
+  }
+
+  @Test
   void overwritesOfTheSameSizeNeedLittleMoreMemory() {
     OffHeapRows rows = new OffHeapRows(8 << 20);
     for (int i = 0; i < 50_000; i++) {
