@@ -90,7 +90,9 @@ final class OtherLanguagesIT {
       Process program = programs.get(name);
       console.type("kill -CONT " + program.pid());
       assertThat(program.waitFor(60, TimeUnit.SECONDS)).as(name).isTrue();
-      assertThat(output(name)).contains("facts/put failed: FENCED");
+      assertThat(output(name))
+          .as("%s, which exited with %s", name, program.exitValue())
+          .contains("facts/put failed: FENCED");
       assertThat(program.exitValue()).as(name).isNotZero();
     }
     assertThat(revisions("rollout/%s/web", "/fact/modRevision")).isEqualTo(rolledOut);
