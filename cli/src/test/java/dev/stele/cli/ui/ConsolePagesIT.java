@@ -85,8 +85,15 @@ final class ConsolePagesIT {
     cluster.desire("past/later", 1);
     browser.go("facts?key=desired/past/web");
     browser.shows(".entries", "later");
-    cluster.desire("past/web", 3);
+    long last = cluster.desire("past/web", 3);
     browser.shows(".body", "\"replicas\": 3");
+    // The slider polls the revision, so it can be behind the page.
+    Browser.eventually(
+        () ->
+            assertThat(
+                    Long.parseLong(
+                        browser.script("return document.querySelector('[type=range]').max")))
+                .isGreaterThanOrEqualTo(last));
 
     browser.fill("#revision", (first + 1) + "\n");
     browser.shows(".body", "\"replicas\": 2");
