@@ -139,13 +139,11 @@ final class CellRun {
     while (due && !running.sawBrokenPromise()) {
       inject(plan.fault().fault().orElseThrow(), end);
       least = Math.min(least, awaitLoad());
+      awaitRecovery(beside.get(beside.size() - 1).end());
       due = clock.now() + SHORTEST_INJECTION.toNanos() <= end;
     }
     while (clock.now() < end && !running.sawBrokenPromise()) {
       pause(LOOK);
-    }
-    if (!beside.isEmpty()) {
-      awaitRecovery(beside.get(beside.size() - 1).end());
     }
     return least;
   }
@@ -153,7 +151,7 @@ final class CellRun {
   /**
    * Keeps the load running until the recovery checker can decide: each workload has made a change
    * since the last fault, or the time for that is up. On newly started nodes, a workload with few,
-   * large writes may need longer than the others.
+   * large writes may need longer than the others, and the next fault would interrupt it again.
    */
   private void awaitRecovery(long healed) throws InterruptedException {
     long until = healed + RecoveryChecker.MAX_RECOVERY.toNanos();
