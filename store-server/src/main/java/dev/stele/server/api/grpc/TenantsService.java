@@ -29,7 +29,9 @@ public final class TenantsService {
   public CompletableFuture<CallResult<ListTenantsResponse>> list(
       Call call, ListTenantsRequest request) {
     headers.checkRead(request.getHeader());
-    return reads.readPage(call, new ReadConsistency.Linearizable(), view -> list(view, call));
+    ReadConsistency consistency =
+        request.getLocal() ? new ReadConsistency.Local() : new ReadConsistency.Linearizable();
+    return reads.readPage(call, consistency, view -> list(view, call));
   }
 
   private ListTenantsResponse list(View view, Call call) {

@@ -58,7 +58,7 @@ function usageTable({ tenants }) {
 }
 
 async function visibleTenants() {
-  const response = await call("tenants/list");
+  const response = await call("tenants/list", { local: true });
   // An empty list means that there are none only to a caller that may read the cluster. Others get that error.
   if (!response.tenants.length) await call("cluster/status");
   return response;
