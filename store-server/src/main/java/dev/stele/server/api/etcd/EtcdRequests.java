@@ -66,16 +66,16 @@ final class EtcdRequests {
    * @throws RefusedException if the request is invalid on any state
    */
   static void check(RangeRequest request, EtcdLimits limits) {
-    check(request);
+    if (request.getKey().isEmpty()) {
+      throw EtcdError.EMPTY_KEY.exception();
+    }
+    checkSort(request);
     if (request.getKey().size() + request.getRangeEnd().size() > limits.requestBytes()) {
       throw EtcdError.REQUEST_TOO_LARGE.exception();
     }
   }
 
-  private static void check(RangeRequest request) {
-    if (request.getKey().isEmpty()) {
-      throw EtcdError.EMPTY_KEY.exception();
-    }
+  private static void checkSort(RangeRequest request) {
     if (request.getSortOrder() == SortOrder.UNRECOGNIZED
         || request.getSortTarget() == SortTarget.UNRECOGNIZED) {
       throw EtcdError.INVALID_SORT.exception();
@@ -117,7 +117,7 @@ final class EtcdRequests {
   }
 
   private static EtcdStep read(RangeRequest range) {
-    check(range);
+    checkSort(range);
     return new EtcdStep.Range(
         bytes(range.getKey()), bytes(range.getRangeEnd()), range.getRevision());
   }
