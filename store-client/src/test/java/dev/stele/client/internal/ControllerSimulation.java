@@ -137,7 +137,6 @@ final class ControllerSimulation implements AutoCloseable {
     private Controller controller = begin();
     private Workers workers = store.pool.start(life, parts);
     private long token;
-    private long epoch;
     private boolean stopping;
 
     Instance() {
@@ -325,7 +324,6 @@ final class ControllerSimulation implements AutoCloseable {
     }
     terms += process.token == token ? 0 : 1;
     process.token = token;
-    process.epoch = pass.view().epoch();
     if (!process.busy.add(name)) {
       violated("K4: two passes of " + name);
     }
@@ -333,9 +331,7 @@ final class ControllerSimulation implements AutoCloseable {
 
   private void checkRelease(long token) {
     for (Instance process : processes) {
-      // After a restore another lease may get the same token.
-      boolean itsLease = process.token == token && process.epoch == store.epoch();
-      if (!process.life.isOver() && itsLease && !process.busy.isEmpty()) {
+      if (!process.life.isOver() && process.token == token && !process.busy.isEmpty()) {
         violated("K4: the lease " + token + " is released while passes run: " + process.busy);
       }
     }

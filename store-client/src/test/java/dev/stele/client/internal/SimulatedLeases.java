@@ -24,8 +24,10 @@ import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
@@ -36,6 +38,7 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
   private final SimulatedStore store;
   private final Map<String, Held> held = new HashMap<>();
   private final List<Waiter> waiters = new ArrayList<>();
+  private final Set<Long> tokens = new HashSet<>();
   private int anonymous;
 
   /** Is told of each token whose lease its holder gives up. */
@@ -121,7 +124,7 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
           if (held.containsKey(name)) {
             throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.LEASE_HELD);
           }
-          Held lease = new Held(store.commitNothing(), request.getTtlMillis());
+          Held lease = new Held(nextToken(), request.getTtlMillis());
           held.put(name, lease);
           renew(name, lease);
           return AcquireLeaseResponse.newBuilder()
@@ -157,6 +160,15 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
     store.commitNothing();
     store.pool.freeClaims();
     serveWaiters();
+  }
+
+  /** A real store never repeats a token, not even after a restore. */
+  private long nextToken() {
+    long token = store.commitNothing();
+    while (!tokens.add(token)) {
+      token = store.commitNothing();
+    }
+    return token;
   }
 
   @Override
