@@ -203,6 +203,15 @@ final class HundredStartsIT {
                   .removeIf(it -> it.getValue() <= before.files().getOrDefault(it.getKey(), 0L));
               assertThat(more).as("open files and sockets, more than before").isEmpty();
             });
+    // Pending timers and cleaners keep a stopped node's buffers for a moment.
+    await()
+        .pollInSameThread()
+        .pollInterval(Duration.ofSeconds(1))
+        .atMost(SOON)
+        .untilAsserted(() -> assertMemoryIsFreed(before));
+  }
+
+  private static void assertMemoryIsFreed(Footprint before) {
     Footprint after = Footprint.now();
     LOG.atInfo().addKeyValue("before", before).addKeyValue("after", after).log("footprint");
     assertThat(after.directBytes() - before.directBytes())

@@ -71,7 +71,8 @@ final class WideDeletesIT {
           IntStream.range(0, count).mapToObj(OversizedEntryTest::delete).toList();
       // Later entries decide the deletes that the first one deferred.
       for (int i = 0; i < count; i++) {
-        replica.apply(new LogPosition(1, store.applied().index() + 1), new Stamp(1, 0, 0), deletes);
+        LogPosition next = new LogPosition(1, store.applied().index() + 1);
+        replica.apply(next, new Stamp(1, 0, 0), deletes.subList(i, count));
       }
       assertThat(store.meta().usage().facts("blob")).isZero();
     }
