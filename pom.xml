@@ -60,6 +60,8 @@
     <tests.tries>300</tests.tries>
     <!-- Each JVM costs seconds of CPU to warm up. Only modules whose tests mostly wait have more. -->
     <tests.forks>2</tests.forks>
+    <!-- Integration tests start processes and wait for them. -->
+    <tests.process-forks>2</tests.process-forks>
     <!-- .ci/run adds the files that have already passed. -->
     <errorprone.left-out>target/generated-</errorprone.left-out>
     <!--
@@ -572,8 +574,7 @@
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <!-- The same order on every machine: the default is that of the files on the disk. -->
             <runOrder>alphabetical</runOrder>
-            <!-- They start processes and wait for them. -->
-            <forkCount>2</forkCount>
+            <forkCount>${tests.process-forks}</forkCount>
             <argLine>${tests.jvm}</argLine>
             <trimStackTrace>true</trimStackTrace>
             <excludedGroups>${tests.left-out}</excludedGroups>

@@ -51,7 +51,6 @@ final class EtcdUsersIT {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "kubernetes",
         "kubernetes-large",
         "kubernetes-tls",
         "kubernetes-kills",

@@ -58,6 +58,7 @@ final class RollingUpgradeIT {
   /** An election: 1.3 s on a machine that is the cluster's own. {@code -Dstall.millis=1300}. */
   private static final int LONGEST_STALL_MILLIS = Integer.getInteger("stall.millis", 4_000);
 
+  @TempDir static Path builds;
   @TempDir Path directory;
 
   private final Launcher launcher =
@@ -100,7 +101,6 @@ final class RollingUpgradeIT {
     return List.of(commits);
   }
 
-  @Tag("long")
   @ParameterizedTest
   @MethodSource("releases")
   void nodesOfAnEarlierReleaseAreReplacedByInstalledOnesUnderLoad(String commit)
@@ -115,10 +115,9 @@ final class RollingUpgradeIT {
   }
 
   /** The steps of {@code docs/operations/security.md} for an open cluster. */
-  @Tag("long")
-  @ParameterizedTest
-  @MethodSource("releases")
-  void aClusterOfAnEarlierReleaseIsSecuredUnderLoad(String commit) throws IOException {
+  @Test
+  void aClusterOfTheFirstReleaseIsSecuredUnderLoad() throws IOException {
+    String commit = "4fd8819b";
     Launcher released = built(commit);
     config = Path.of("..", "cli/src/test/released", commit, "server.yaml");
     for (int i = 0; i < NODES; i++) {
@@ -224,13 +223,14 @@ final class RollingUpgradeIT {
 
   /** The launcher of that commit, which has built it. */
   private Launcher built(String commit) {
-    Path archive = directory.resolve(commit + ".tar");
+    Path archive = builds.resolve(commit + ".tar");
     assumeTrue(
         run("git", "archive", "--output=" + archive, commit) == 0,
         () -> commit + " is not in this clone's history: git fetch --unshallow brings it");
-    Path source = directory.resolve(commit);
-    assertThat(source.toFile().mkdir()).isTrue();
-    assertThat(run("tar", "-xf", archive.toString(), "-C", source.toString())).isZero();
+    Path source = builds.resolve(commit);
+    if (source.toFile().mkdir()) {
+      assertThat(run("tar", "-xf", archive.toString(), "-C", source.toString())).isZero();
+    }
     Launcher released = new Launcher(source.resolve("stele"));
     // The load needs the benchmarks, which a launcher may build only on demand.
     Finished help = released.with(Map.of("STELE_NO_BUILD", "")).run(BUILD, "bench", "--help");

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.memory;
 
+import static java.util.concurrent.CompletableFuture.runAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
-import org.junit.jupiter.api.AfterEach;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,37 +32,31 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("ci")
 final class MemoryOracleIT {
+  private static final int SHARDS = 3;
+
   @TempDir Path directory;
-  private Oracle oracle;
-
-  @AfterEach
-  void stop() {
-    if (oracle != null) {
-      oracle.close();
-    }
-  }
 
   @Test
-  void mixesOfAllMethodsAreAccounted() throws IOException {
-    check(1, Plan.ONLY.pattern().isEmpty() ? Plan.SHORT : Plan.SELECTED);
+  void mixesOfAllMethodsAreAccounted() {
+    check(1, Plan.ONLY.pattern().isEmpty() ? Plan.SHORT : Plan.SELECTED, 0, 1);
   }
 
   @Test
   @Tag("long")
-  void mixesAreAccountedWithEveryBehavior() throws IOException {
-    check(1, Plan.MIXED);
+  void mixesAreAccountedWithEveryBehavior() {
+    checkInShards(1, Plan.MIXED);
   }
 
   @Test
   @Tag("long")
-  void eachMethodIsAccounted() throws IOException {
-    check(1, Plan.BY_METHOD);
+  void eachMethodIsAccounted() {
+    checkInShards(1, Plan.BY_METHOD);
   }
 
   @Test
   @Tag("long")
-  void forwardedCallsAreAccountedOnTheFollower() throws IOException {
-    check(2, Plan.FORWARDED);
+  void forwardedCallsAreAccountedOnTheFollower() {
+    checkInShards(2, Plan.FORWARDED);
   }
 
   @Test
@@ -67,25 +66,55 @@ final class MemoryOracleIT {
     assertThatThrownBy(() -> samples.of(added)).hasMessageContaining("/v1/added has no sample");
   }
 
-  private void check(int nodes, Plan plan) throws IOException {
-    oracle = new Oracle(directory, nodes);
-    Collection<Load> loads = plan.loads(oracle.endpoints, oracle.catalog);
-    assertThat(String.join("\n", oracle.catalog.rejected())).as("invalid samples").isEmpty();
-    assertThat(loads).as("the cases that match memory.only").isNotEmpty();
-    System.out.printf("%s methods and routes, %s loads%n", oracle.endpoints.size(), loads.size());
-    List<String> faults = new ArrayList<>();
-    for (Load load : loads) {
-      Optional<String> fault;
-      try {
-        fault = oracle.judge(load);
-      } catch (MeasuredNode.ExitedException e) {
-        fault = Optional.of(load + ": " + e.getMessage());
-        oracle.close();
-        oracle = new Oracle(directory, nodes);
-      }
-      fault.ifPresent(it -> System.out.println("CONFIRMED " + it));
-      fault.ifPresent(faults::add);
+  /** A load mostly waits for its node to settle, so several oracles share the loads. */
+  private void checkInShards(int nodes, Plan plan) {
+    ExecutorService threads = Executors.newFixedThreadPool(SHARDS);
+    try {
+      CompletableFuture.allOf(
+              IntStream.range(0, SHARDS)
+                  .mapToObj(shard -> runAsync(() -> check(nodes, plan, shard, SHARDS), threads))
+                  .toArray(CompletableFuture<?>[]::new))
+          .join();
+    } finally {
+      threads.shutdown();
     }
-    assertThat(faults).as("faults in %s loads", loads.size()).isEmpty();
+  }
+
+  private void check(int nodes, Plan plan, int shard, int shards) {
+    Path data = directory.resolve("shard-" + shard);
+    Oracle oracle = start(data, nodes);
+    try {
+      List<Load> loads =
+          plan.loads(oracle.endpoints, oracle.catalog).stream()
+              .filter(load -> Math.floorMod(load.toString().hashCode(), shards) == shard)
+              .toList();
+      assertThat(String.join("\n", oracle.catalog.rejected())).as("invalid samples").isEmpty();
+      assertThat(loads).as("the cases that match memory.only").isNotEmpty();
+      System.out.printf("%s methods and routes, %s loads%n", oracle.endpoints.size(), loads.size());
+      List<String> faults = new ArrayList<>();
+      for (Load load : loads) {
+        Optional<String> fault;
+        try {
+          fault = oracle.judge(load);
+        } catch (MeasuredNode.ExitedException e) {
+          fault = Optional.of(load + ": " + e.getMessage());
+          oracle.close();
+          oracle = start(data, nodes);
+        }
+        fault.ifPresent(it -> System.out.println("CONFIRMED " + it));
+        fault.ifPresent(faults::add);
+      }
+      assertThat(faults).as("faults in %s loads", loads.size()).isEmpty();
+    } finally {
+      oracle.close();
+    }
+  }
+
+  private static Oracle start(Path data, int nodes) {
+    try {
+      return new Oracle(Files.createDirectories(data), nodes);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 }
