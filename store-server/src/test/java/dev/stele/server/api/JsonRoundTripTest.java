@@ -3,8 +3,11 @@ package dev.stele.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
+import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.CallBatch;
 import dev.stele.proto.v1.JsonError;
@@ -18,6 +21,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -67,7 +71,37 @@ final class JsonRoundTripTest {
               MessageReader.read(
                   sent.getDefaultInstanceForType(), json.getBytes(StandardCharsets.UTF_8)))
           .as(json)
+          .usingEquals(JsonRoundTripTest::isSame)
           .isEqualTo(sent);
+    }
+  }
+
+  /** A built-in body keeps its values, but not an unusual encoding such as an explicit default. */
+  private static boolean isSame(Object read, Object sent) {
+    if (read.equals(sent)) {
+      return true;
+    }
+    if (read instanceof Message a && sent instanceof Message b) {
+      return a.getDescriptorForType().getFields().stream()
+          .allMatch(
+              field ->
+                  (!field.hasPresence() || a.hasField(field) == b.hasField(field))
+                      && isSame(a.getField(field), b.getField(field)));
+    }
+    if (read instanceof List<?> a && sent instanceof List<?> b) {
+      return a.size() == b.size()
+          && IntStream.range(0, a.size()).allMatch(i -> isSame(a.get(i), b.get(i)));
+    }
+    return read instanceof ByteString a
+        && sent instanceof ByteString b
+        && Kinds.getDescriptor().getMessageTypes().stream().anyMatch(it -> parseAlike(it, a, b));
+  }
+
+  private static boolean parseAlike(Descriptor type, ByteString a, ByteString b) {
+    try {
+      return DynamicMessage.parseFrom(type, a).equals(DynamicMessage.parseFrom(type, b));
+    } catch (InvalidProtocolBufferException otherType) {
+      return false;
     }
   }
 
