@@ -154,6 +154,17 @@ final class MeasuredNode implements AutoCloseable {
     return Usage.pool(accounts, "clients/");
   }
 
+  /** The classes with the most live bytes. */
+  String histogram() {
+    String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
+    ProcessBuilder command = new ProcessBuilder(jcmd, "" + process.pid(), "GC.class_histogram");
+    try (BufferedReader lines = command.start().inputReader(UTF_8)) {
+      return lines.lines().limit(33).collect(Collectors.joining("\n"));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   private String endOfLog() {
     try {
       String text = Files.readString(log).strip();

@@ -80,7 +80,8 @@ final class Oracle implements AutoCloseable {
   Optional<String> judge(Load load) {
     Optional<String> fault = attempt(load);
     for (int i = 1; i < ATTEMPTS && fault.isPresent(); i++) {
-      System.out.println("RETRY " + fault.get());
+      // What grows between two of these is the cause.
+      System.out.println("RETRY " + fault.get() + "\n" + node.histogram());
       fault = attempt(load);
     }
     return fault;
