@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("ci")
 final class MemoryOracleIT {
-  private static final int SHARDS = 3;
+  private static final int SHARDS = 2;
 
   @TempDir Path directory;
 
@@ -66,7 +66,7 @@ final class MemoryOracleIT {
     assertThatThrownBy(() -> samples.of(added)).hasMessageContaining("/v1/added has no sample");
   }
 
-  /** A load mostly waits for its node to settle, so several oracles share the loads. */
+  /** Most of the time goes to single-threaded full collections, so two oracles share the loads. */
   private void checkInShards(int nodes, Plan plan) {
     ExecutorService threads = Executors.newFixedThreadPool(SHARDS);
     try {
