@@ -107,13 +107,14 @@ final class CatchUpTest {
     awaitAsFarAs(leader, away);
   }
 
-  /** The node hears from the leader all the time, but its state is older than the loss. */
+  /** The node gets heartbeats throughout the download, but its state is as old as before. */
   @Test
   @Tag("long")
   void nodeInstallingSnapshotDoesNotReportFreshState() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     int away = leaveBehind(leader);
-    awaitCopied(leader, away, 10);
+    // This takes longer than the election timeout.
+    awaitCopied(leader, away, 50);
     try (RawClient client = new RawClient(cluster.endpoints().get(away))) {
       ResponseHeader header = client.getLocal("config/while1").getHeader();
       assertThat(header.getRevision()).isLessThan(cluster.node(leader).revision());

@@ -73,7 +73,8 @@ final class SnapshotNotifier {
     }
     try {
       FollowerInfo follower = appender.getFollower();
-      follower.updateLastRpcSendTime(false);
+      // A notification does not reset the follower's election timer, so it must not count as the
+      // last request sent, which would postpone the heartbeat.
       InstallSnapshotReplyProto reply = transport.installSnapshot(notice);
       follower.updateLastRpcResponseTime();
       answered(follower, reply, first.getIndex());
