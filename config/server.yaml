@@ -64,7 +64,7 @@ node:
 
   # The highest feature level that the node supports, to emulate an older release in an upgrade
   # rehearsal. 0: no limit.
-  # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 5
+  # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 6
   max-feature-level: 0
 
 # The listener for client and peer RPCs.
