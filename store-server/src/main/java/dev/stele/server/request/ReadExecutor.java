@@ -403,9 +403,17 @@ public final class ReadExecutor {
     public void scanChanges(Position from, ChangeVisitor visitor) {
       snapshot.scanChanges(
           from,
-          change -> {
-            count();
-            return visitor.visit(change);
+          new ChangeVisitor() {
+            @Override
+            public Step preview(Position at, Key key) {
+              count();
+              return visitor.preview(at, key);
+            }
+
+            @Override
+            public boolean visit(Change change) {
+              return visitor.visit(change);
+            }
           });
     }
 

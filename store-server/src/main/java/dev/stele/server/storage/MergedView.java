@@ -235,7 +235,7 @@ final class MergedView {
   private static boolean show(
       ChangeList changes, int count, Position from, History.ChangeVisitor visitor) {
     for (int at = changes.seek(from, count); at < count; at++) {
-      if (!visitor.visit(changes.get(at))) {
+      if (!visitor.offer(changes.get(at))) {
         return false;
       }
     }

@@ -191,18 +191,28 @@ final class RocksView {
     BinaryWriter key = new BinaryWriter(12);
     ChangeCodec.writeKey(from, key);
     boolean wantsMore = true;
+    byte[] start = new byte[ChangeCodec.KEY_WITHIN_BYTES];
     try (RocksIterator iterator = database.iterator(ColumnFamily.HISTORY, options)) {
       for (iterator.seek(key.toBytes()); wantsMore && iterator.isValid(); iterator.next()) {
-        wantsMore = visitor.visit(decodeChange(iterator.key(), iterator.value()));
+        wantsMore = offerChange(iterator, start, visitor);
       }
       database.check(ColumnFamily.HISTORY, iterator);
     }
     return wantsMore;
   }
 
-  private Change decodeChange(byte[] key, byte[] value) {
+  /** Copies only the start of the row, into {@code start}, unless the visitor wants the change. */
+  private boolean offerChange(RocksIterator iterator, byte[] start, History.ChangeVisitor visitor) {
+    byte[] key = iterator.key();
     try {
-      return ChangeCodec.read(ChangeCodec.readKey(key), value);
+      Position at = ChangeCodec.readKey(key);
+      int size = iterator.value(start);
+      History.Step step = visitor.preview(at, ChangeCodec.readChangedKey(start, size));
+      if (step != History.Step.VISIT) {
+        return step == History.Step.SKIP;
+      }
+      byte[] value = size <= start.length ? Arrays.copyOf(start, size) : iterator.value();
+      return visitor.visit(ChangeCodec.read(at, value));
     } catch (MalformedException e) {
       throw damaged(ColumnFamily.HISTORY, HexFormat.of().formatHex(key), e);
     }

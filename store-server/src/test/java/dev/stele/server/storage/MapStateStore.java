@@ -481,7 +481,7 @@ public final class MapStateStore implements StateStore {
       Position kept = Position.behind(state().reclaimed().revision());
       Position first = from.compareTo(kept) < 0 ? kept : from;
       for (Change change : state().history().tailMap(first, true).values()) {
-        if (change.at().compareTo(end) > 0 || !visitor.visit(change)) {
+        if (change.at().compareTo(end) > 0 || !visitor.offer(change)) {
           return;
         }
       }

@@ -30,6 +30,7 @@ import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.FactPage;
+import dev.stele.server.core.view.History;
 import dev.stele.server.core.view.KeyHistory;
 import dev.stele.server.core.view.View;
 import dev.stele.server.crash.StateDigest;
@@ -47,6 +48,7 @@ import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
@@ -442,11 +444,42 @@ final class StoresAgreeTest {
         left.scanChanges(change.at(), next -> behind.add(next) && behind.size() < 2);
         assertThat(behind).isEqualTo(changes.subList(i, Math.min(changes.size(), i + 2)));
       }
+      assertPreviews(changes);
       assertSameSessions();
       for (String lease : List.of("l", "l2", "none")) {
         assertThat(left.leaseState(lease)).isEqualTo(right.leaseState(lease));
         assertThat(Twins.bound(left, lease)).isEqualTo(Twins.bound(right, lease));
       }
+    }
+
+    /** Skips every second change and stops at the last. */
+    private void assertPreviews(List<Change> changes) {
+      List<Change> previewed = new ArrayList<>();
+      List<Change> visited = new ArrayList<>();
+      left.scanChanges(
+          Position.NONE,
+          new History.ChangeVisitor() {
+            @Override
+            public History.Step preview(Position at, Key key) {
+              Change expected = changes.get(previewed.size());
+              assertThat(at).isEqualTo(expected.at());
+              assertThat(key).isEqualTo(expected.key());
+              previewed.add(expected);
+              if (previewed.size() == changes.size()) {
+                return History.Step.STOP;
+              }
+              return previewed.size() % 2 == 0 ? History.Step.SKIP : History.Step.VISIT;
+            }
+
+            @Override
+            public boolean visit(Change change) {
+              return visited.add(change);
+            }
+          });
+      assertThat(previewed).isEqualTo(changes);
+      assertThat(visited)
+          .isEqualTo(
+              IntStream.range(0, changes.size() / 2).mapToObj(i -> changes.get(2 * i)).toList());
     }
 
     private void assertSameSessions() {

@@ -185,7 +185,7 @@ final class SimStore implements StateStore {
         if (change.at().revision() > applied) {
           return;
         }
-        if (change.at().revision() > reclaimed && !visitor.visit(change)) {
+        if (change.at().revision() > reclaimed && !visitor.offer(change)) {
           return;
         }
       }

@@ -16,6 +16,11 @@ public final class BinaryReader {
     this.array = array;
   }
 
+  /** The number of bytes that were read. */
+  public int position() {
+    return at;
+  }
+
   /** The next byte, 0 to 255. */
   public int readByte() throws MalformedException {
     require(1);

@@ -2,6 +2,7 @@
 package dev.stele.server.core.view;
 
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import java.util.Optional;
@@ -47,5 +48,23 @@ public interface History {
   interface ChangeVisitor {
     /** Returns whether the scan should continue. */
     boolean visit(Change change);
+
+    /** Called once before each change is decoded, so that an unwanted change costs little. */
+    default Step preview(Position at, Key key) {
+      return Step.VISIT;
+    }
+
+    /** Previews and visits a change that needs no decoding. Returns whether to continue. */
+    default boolean offer(Change change) {
+      Step step = preview(change.at(), change.key());
+      return step == Step.VISIT ? visit(change) : step == Step.SKIP;
+    }
+  }
+
+  /** What a scan does with the change that it has previewed. */
+  enum Step {
+    VISIT,
+    SKIP,
+    STOP
   }
 }

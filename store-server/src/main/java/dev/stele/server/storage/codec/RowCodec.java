@@ -12,6 +12,7 @@ import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
@@ -144,6 +145,9 @@ public final class RowCodec {
     private static final int OVER_FACT = 4;
     private static final int OVER_TOMBSTONE = 8;
 
+    /** The changed key ends within this many bytes of the value: version, tag, size and key. */
+    public static final int KEY_WITHIN_BYTES = 8 + Limits.ETCD_KEY_MAX_BYTES;
+
     private ChangeCodec() {}
 
     public static void writeKey(Position position, BinaryWriter out) {
@@ -212,6 +216,23 @@ public final class RowCodec {
       }
       in.requireEnd();
       return new Change.Deleted(new Tombstone(head.key, position), head.previous, head.by);
+    }
+
+    /**
+     * Reads only the changed key.
+     *
+     * @param start the first {@link #KEY_WITHIN_BYTES} of the value
+     * @param size of the whole value; if it is shorter, the rest of {@code start} is ignored
+     */
+    public static Key readChangedKey(byte[] start, int size) throws MalformedException {
+      BinaryReader in = new BinaryReader(start);
+      boolean unusedNamed = RowCodec.readVersion(in, VERSION, VERSION_NAMED);
+      int unusedTag = in.readByte();
+      Bytes key = in.readSized();
+      if (in.position() > size) {
+        throw new MalformedException("it ends at byte " + size + ", within its key");
+      }
+      return Key.trusted(key);
     }
 
     /** The replaced row, if it is stored with the change. */
