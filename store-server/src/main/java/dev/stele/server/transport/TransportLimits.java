@@ -15,12 +15,12 @@ public final class TransportLimits {
   public static final int RESETS_MAX = 1_000;
   public static final Duration RESETS_WINDOW = Duration.ofSeconds(10);
 
-  /**
-   * The HTTP/2 window of a new stream: this many bytes may arrive before any memory is reserved.
-   */
+  /** The HTTP/2 window of a stream: this many bytes may arrive before any memory is reserved. */
   public static final int FIRST_WINDOW_BYTES = 16 << 10;
 
-  /** The window of a connection, and of a stream whose requests have reserved memory. */
+  /**
+   * The window of a connection, and the most that a reserved request adds to that of its stream.
+   */
   public static final int WINDOW_BYTES = 256 << 10;
 
   /**

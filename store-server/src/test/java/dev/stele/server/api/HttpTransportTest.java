@@ -126,7 +126,7 @@ final class HttpTransportTest {
   void windowThatWasUsedUpBeforeTheSettingsAppliedIsRefilled() throws IOException {
     try (FrameClient client = new FrameClient(port)) {
       // Until it acknowledges the settings, a client may use the protocol's default window.
-      byte[] message = prefixed(new byte[100_000]);
+      byte[] message = prefixed(new byte[22_000]);
       client.write(call(1, WATCH));
       client.write(frame(DATA, 0, 1, Arrays.copyOfRange(message, 0, 10_000)));
       client.write(frame(DATA, 0, 1, Arrays.copyOfRange(message, 10_000, 20_000)));

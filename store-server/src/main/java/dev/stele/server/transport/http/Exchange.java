@@ -106,8 +106,12 @@ abstract class Exchange {
     }
   }
 
-  /** Widens the client's flow-control window. The memory for it must be reserved. */
-  void widenWindow() {}
+  /**
+   * Lets the client send {@code bytes} beyond its first window: the missing part of a request whose
+   * memory is reserved. The window shrinks as that part arrives, so it costs an idle stream
+   * nothing.
+   */
+  void expect(int bytes) {}
 
   /** A number that changes when the client reads a part of an unwritten message. */
   long sentMarker() {

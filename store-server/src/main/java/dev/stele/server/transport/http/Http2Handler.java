@@ -406,6 +406,8 @@ final class Http2Handler extends Http2ConnectionHandler {
     /** The sum of the client's window updates. */
     private long granted;
 
+    private int extraWindow;
+
     StreamExchange(ChannelHandlerContext context, Http2Stream stream) {
       super(Http2Handler.this.link);
       this.context = context;
@@ -423,11 +425,18 @@ final class Http2Handler extends Http2ConnectionHandler {
     }
 
     @Override
-    void widenWindow() {
+    void expect(int bytes) {
+      int change = Math.min(bytes, TransportLimits.WINDOW_BYTES) - extraWindow;
+      if (change == 0 || stream.state() == Http2Stream.State.CLOSED) {
+        return;
+      }
+      extraWindow += change;
       try {
-        int more = TransportLimits.WINDOW_BYTES - TransportLimits.FIRST_WINDOW_BYTES;
-        decoder().flowController().incrementWindowSize(stream, more);
-        link.flushSoon();
+        int before = decoder().flowController().windowSize(stream);
+        decoder().flowController().incrementWindowSize(stream, change);
+        if (decoder().flowController().windowSize(stream) > before) {
+          link.flushSoon();
+        }
       } catch (Http2Exception e) {
         onError(context, true, e);
       }

@@ -84,7 +84,6 @@ final class RequestReader {
 
   private long demand;
   private long receivedBytes;
-  private boolean widened;
   private boolean timed;
   private long begunNanos;
 
@@ -143,9 +142,7 @@ final class RequestReader {
 
   private void keep(ByteBuf in) {
     int size = in.readableBytes();
-    // A stream's wide window is reserved already.
-    int cost = CHUNK_OVERHEAD_BYTES + (widened && isStream && exchange.isHttp2() ? 0 : size);
-    Reservation reserved = memory.tryReserve(Purpose.REQUEST, cost);
+    Reservation reserved = memory.tryReserve(Purpose.REQUEST, CHUNK_OVERHEAD_BYTES + size);
     if (reserved != null) {
       unread.add(new Chunk(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(in)), reserved));
       return;
@@ -213,6 +210,7 @@ final class RequestReader {
         refusal = e.failure();
       }
       receivedBytes += available - in.readableBytes();
+      exchange.expect(complete ? 0 : request.writableBytes());
       exchange.consumed(available - in.readableBytes());
       if (refusal != null) {
         refuse(refusal);
@@ -242,22 +240,7 @@ final class RequestReader {
     }
     ByteBuf larger = Unpooled.wrappedBuffer(new byte[capacity]).clear();
     request = larger.writeBytes(request);
-    widenWindow(bytes);
     return true;
-  }
-
-  /** Lets a large request, or a busy stream, arrive without a round trip for each small window. */
-  private void widenWindow(int requestBytes) {
-    if (!widened && receivedBytes + requestBytes > TransportLimits.FIRST_WINDOW_BYTES) {
-      widened =
-          !isStream
-              || !exchange.isHttp2()
-              || (receivedBytes + requestBytes > TransportLimits.WINDOW_BYTES
-                  && memory.tryReserve(Purpose.WATCH, TransportLimits.WINDOW_BYTES) != null);
-      if (widened) {
-        exchange.widenWindow();
-      }
-    }
   }
 
   /**
