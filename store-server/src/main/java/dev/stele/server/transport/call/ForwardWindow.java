@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.call;
 
+import dev.stele.server.common.FairQueue;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.Queue;
+import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -25,8 +23,7 @@ final class ForwardWindow {
   private final Ticker ticker;
   private final BiConsumer<Runnable, Duration> timer;
 
-  /** By client, in the order in which they were last served. */
-  private final Map<String, Queue<Consumer<Runnable>>> waiting = new LinkedHashMap<>();
+  private final FairQueue<String, Consumer<Runnable>> waiting = new FairQueue<>();
 
   private Epoch epoch;
   private boolean sending;
@@ -64,7 +61,7 @@ final class ForwardWindow {
     synchronized (this) {
       slot = waiting.isEmpty() && !sending ? takeSlot() : null;
       if (slot == null) {
-        waiting.computeIfAbsent(client, any -> new ArrayDeque<>(2)).add(send);
+        waiting.add(client, send);
       }
     }
     if (slot == null) {
@@ -102,19 +99,10 @@ final class ForwardWindow {
           return;
         }
         isSender = true;
-        send = next();
+        send = Objects.requireNonNull(waiting.poll());
       }
       send.accept(slot);
     }
-  }
-
-  private Consumer<Runnable> next() {
-    String client = waiting.keySet().iterator().next();
-    Queue<Consumer<Runnable>> own = waiting.remove(client);
-    if (own.size() > 1) {
-      waiting.put(client, own);
-    }
-    return own.remove();
   }
 
   private void setTimer() {
