@@ -4,6 +4,7 @@ package dev.stele.server.watch;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.view.History;
@@ -22,11 +23,38 @@ final class HistoryReader implements AutoCloseable {
   private final StateStore store;
   private final EventBuffer buffer;
 
+  private final long lastRevision;
+
   private StateStore.@Nullable Snapshot snapshot;
 
-  HistoryReader(StateStore store, EventBuffer buffer) {
+  /** The last question to {@link #isReplaced} and its answer, which many watches may need. */
+  private Position asked = Position.NONE;
+
+  private boolean replaced;
+
+  /**
+   * @param lastRevision must be visible in the store
+   */
+  HistoryReader(StateStore store, EventBuffer buffer, long lastRevision) {
     this.store = store;
     this.buffer = buffer;
+    this.lastRevision = lastRevision;
+  }
+
+  /** Receives events in order. */
+  interface EventVisitor {
+    /** Called before each event is decoded. */
+    History.Step preview(Position at, Key key);
+
+    void visit(Event event);
+  }
+
+  /**
+   * The reader ends with this revision. The buffer may receive later ones, but the snapshot may
+   * lack the facts that they replaced.
+   */
+  long lastRevision() {
+    return lastRevision;
   }
 
   StateStore.Snapshot snapshot() {
@@ -40,18 +68,55 @@ final class HistoryReader implements AutoCloseable {
 
   /** The whole revision, if the event buffer has it. */
   @Nullable RingRevision recent(long revision) {
-    return buffer.get(revision);
+    return revision > lastRevision ? null : buffer.get(revision);
   }
 
   /**
-   * Visits the stored changes from {@code from} on.
+   * Visits the events from {@code from} through {@link #lastRevision}.
    *
    * @throws ReclaimedException if some of them were deleted
    */
-  void scan(Position from, History.ChangeVisitor visitor) {
+  void read(Position from, EventVisitor visitor) {
+    for (Position next = from;
+        next.revision() <= lastRevision;
+        next = Position.behind(next.revision())) {
+      RingRevision recent = recent(next.revision());
+      if (recent == null) {
+        // Read the rest from the store too: seeking costs more than reading sequentially.
+        scan(next, visitor);
+        return;
+      }
+      for (int i = next.index(); i < recent.events().size(); i++) {
+        Event event = recent.events().get(i);
+        History.Step step = visitor.preview(event.change().at(), event.change().key());
+        if (step == History.Step.STOP) {
+          return;
+        }
+        if (step == History.Step.VISIT) {
+          visitor.visit(event);
+        }
+      }
+    }
+  }
+
+  private void scan(Position from, EventVisitor visitor) {
     requireKept(from.revision());
     buffer.missed();
-    snapshot().scanChanges(from, visitor);
+    snapshot()
+        .scanChanges(
+            from,
+            new History.ChangeVisitor() {
+              @Override
+              public History.Step preview(Position at, Key key) {
+                return at.revision() > lastRevision ? History.Step.STOP : visitor.preview(at, key);
+              }
+
+              @Override
+              public boolean visit(Change change) {
+                visitor.visit(new Event(change, null));
+                return true;
+              }
+            });
   }
 
   /**
@@ -94,11 +159,16 @@ final class HistoryReader implements AutoCloseable {
 
   /** Whether the key was changed again after {@code change}. */
   boolean isReplaced(Change change) {
-    return snapshot()
-        .row(change.key())
-        .map(Row::modified)
-        .filter(modified -> modified.compareTo(change.at()) > 0)
-        .isPresent();
+    if (!change.at().equals(asked)) {
+      asked = change.at();
+      replaced =
+          snapshot()
+              .row(change.key())
+              .map(Row::modified)
+              .filter(modified -> modified.compareTo(change.at()) > 0)
+              .isPresent();
+    }
+    return replaced;
   }
 
   @Override

@@ -2,8 +2,9 @@
 package dev.stele.server.watch;
 
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
+import dev.stele.server.core.view.History.Step;
 import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
 import java.util.ArrayList;
@@ -20,6 +21,9 @@ import java.util.concurrent.RejectedExecutionException;
 public final class LargeRevision {
   /** A piece ends with the event that reaches this size. */
   static final int PIECE_BYTES = 256 << 10;
+
+  /** A piece covers at most this many changes, selected or not. */
+  private static final int PIECE_CHANGES = 1_000;
 
   private final long revision;
   private final Watcher watcher;
@@ -75,7 +79,7 @@ public final class LargeRevision {
   private Optional<Piece> attempt(int index) {
     try (HistoryReader reader = context.reader()) {
       Scan scan = new Scan(reader);
-      reader.scan(new Position(revision, index), scan::see);
+      reader.read(new Position(revision, index), scan);
       return Optional.of(new Piece(scan.events, scan.next));
     } catch (ReclaimedException gone) {
       return Optional.empty();
@@ -87,7 +91,7 @@ public final class LargeRevision {
     }
   }
 
-  private final class Scan {
+  private final class Scan implements HistoryReader.EventVisitor {
     private final HistoryReader reader;
     private final List<Bytes> events = new ArrayList<>();
     private OptionalInt next = OptionalInt.empty();
@@ -98,21 +102,26 @@ public final class LargeRevision {
       this.reader = reader;
     }
 
-    boolean see(Change change) {
-      if (change.at().revision() != revision) {
-        return false;
+    @Override
+    public Step preview(Position at, Key key) {
+      if (at.revision() != revision) {
+        return Step.STOP;
       }
-      if (bytes >= PIECE_BYTES || seen >= UnsyncedWatches.TURN_CHANGES) {
-        next = OptionalInt.of(change.at().index());
-        return false;
+      if (bytes >= PIECE_BYTES || seen >= PIECE_CHANGES) {
+        next = OptionalInt.of(at.index());
+        return Step.STOP;
       }
       seen++;
-      if (watcher.spec().selector().selects(change.key()) && watcher.accepts(change)) {
-        Bytes event = watcher.encoded(new Event(change, null), reader);
-        events.add(event);
-        bytes += event.length();
+      return watcher.spec().selector().selects(key) ? Step.VISIT : Step.SKIP;
+    }
+
+    @Override
+    public void visit(Event event) {
+      if (watcher.accepts(event.change())) {
+        Bytes encoded = watcher.encoded(event, reader);
+        events.add(encoded);
+        bytes += encoded.length();
       }
-      return true;
     }
   }
 }

@@ -2,11 +2,14 @@
 package dev.stele.server.watch;
 
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
+import dev.stele.server.core.view.History.Step;
 import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.EventBuffer.RingRevision;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
+import dev.stele.server.watch.Watcher.EventBatch;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -16,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
  * The watches that keep up with new revisions. Each revision is read once and sent to the matching
@@ -27,9 +31,6 @@ final class SyncedWatches {
 
   /** A watch that is at most this far behind is brought up to date at once. */
   static final int NEAR_REVISIONS = 256;
-
-  /** A reference to an event in a watch's growing list. */
-  private static final int REFERENCE_BYTES = 8;
 
   private final WatchContext context;
   private final IntervalTree<Watcher> index = new IntervalTree<>();
@@ -75,12 +76,11 @@ final class SyncedWatches {
       until = context.feed().applied();
     } else if (position < until) {
       try (HistoryReader reader = context.reader()) {
-        long revision = position + 1;
+        // If the buffer has evicted a revision, the store still has it: our position pins it.
+        Turn turn = new Turn(until, reader);
         turnBytes = 0;
-        while (revision <= until && turnBytes < turnMaxBytes / 2) {
-          revision = deliver(revision, until, reader);
-        }
-        until = revision - 1;
+        reader.read(Position.behind(position), turn);
+        until = turn.until;
       }
     }
     List<Watcher> stuck = flush();
@@ -89,49 +89,49 @@ final class SyncedWatches {
     return stuck;
   }
 
-  /** Delivers some revisions from {@code revision} on. Returns the next one to deliver. */
-  private long deliver(long revision, long until, HistoryReader reader) {
-    RingRevision recent = reader.recent(revision);
-    if (recent != null) {
-      recent.events().forEach(event -> deliver(event, reader));
-      return revision + 1;
-    }
-    // The buffer has evicted this revision, because this thread is far behind or the revision is
-    // large. The store still has it, because our position pins it. Read the rest of this turn from
-    // the store too: seeking in history costs more than reading sequentially.
-    long[] last = {revision};
-    long[] next = {until + 1};
-    reader.scan(
-        new Position(revision, 0),
-        change -> {
-          long at = change.at().revision();
-          if (at > until || (at > last[0] && turnBytes >= turnMaxBytes / 2)) {
-            next[0] = Math.min(at, until + 1);
-            return false;
-          }
-          last[0] = at;
-          deliver(new Event(change, null), reader);
-          return true;
-        });
-    return next[0];
-  }
+  /** Offers the events of some revisions to the watches that select them. */
+  private final class Turn implements HistoryReader.EventVisitor {
+    private final HistoryReader reader;
+    private final List<Watcher> matched = new ArrayList<>();
+    private final Consumer<Watcher> match = matched::add;
 
-  private void deliver(Event event, HistoryReader reader) {
-    index.find(
-        event.change().key(),
-        watcher -> {
-          boolean first = !watcher.hasPending() && !watcher.isBlocked();
-          boolean isFull = turnBytes >= turnMaxBytes;
-          if (isFull && watcher.accepts(event.change())) {
-            watcher.defer(event.change().at());
-          }
-          boolean went = watcher.offer(event, reader);
-          turnBytes += went ? REFERENCE_BYTES : 0;
-          if (first && (watcher.hasPending() || !went)) {
-            touched.add(watcher);
-          }
-        });
-    turnBytes += event.encodedBytes();
+    /** The last revision of the turn. */
+    private long until;
+
+    Turn(long until, HistoryReader reader) {
+      this.until = until;
+      this.reader = reader;
+    }
+
+    @Override
+    public Step preview(Position at, Key key) {
+      if (at.index() == 0 && turnBytes >= turnMaxBytes / 2) {
+        until = Math.min(until, at.revision() - 1);
+      }
+      if (at.revision() > until) {
+        return Step.STOP;
+      }
+      matched.clear();
+      index.find(key, match);
+      return matched.isEmpty() ? Step.SKIP : Step.VISIT;
+    }
+
+    @Override
+    public void visit(Event event) {
+      for (Watcher watcher : matched) {
+        boolean first = !watcher.hasPending() && !watcher.isBlocked();
+        boolean isFull = turnBytes >= turnMaxBytes;
+        if (isFull && watcher.accepts(event.change())) {
+          watcher.defer(event.change().at());
+        }
+        boolean went = watcher.offer(event, reader);
+        turnBytes += went ? EventBatch.REFERENCE_BYTES : 0;
+        if (first && (watcher.hasPending() || !went)) {
+          touched.add(watcher);
+        }
+      }
+      turnBytes += event.encodedBytes();
+    }
   }
 
   private List<Watcher> flush() {

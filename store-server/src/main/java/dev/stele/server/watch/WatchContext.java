@@ -32,6 +32,6 @@ record WatchContext(
     Executor pool,
     AtomicBoolean closing) {
   HistoryReader reader() {
-    return new HistoryReader(store, feed.buffer());
+    return new HistoryReader(store, feed.buffer(), feed.applied());
   }
 }

@@ -9,11 +9,11 @@ import dev.stele.server.core.view.Kinds;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.watch.SyncedWatches.ProgressNotifier;
-import dev.stele.server.watch.UnsyncedWatches.InitialState;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -104,7 +104,7 @@ final class WatchLifecycle {
   private void fallBehind(Watcher watcher) {
     watcher.state(Watcher.State.BEHIND);
     context.metrics().behind(watcher);
-    watcher.stream().waiting().add(watcher);
+    watcher.stream().await(watcher);
   }
 
   /** The stream accepts messages again, so its waiting watches get their turns. */
@@ -114,18 +114,28 @@ final class WatchLifecycle {
   }
 
   private void pump(WatchStream stream) {
-    while (stream.mayRead() && stream.sink().isReady()) {
-      Watcher watcher = stream.nextWaiting();
-      watcher.withTwins().forEach(each -> each.state(Watcher.State.READING));
-      stream.reads(1);
-      unsynced.begin(watcher);
+    if (!stream.hasWaiting() || !stream.sink().isReady()) {
+      return;
     }
+    stream.takeWaitingForPages().forEach(unsynced::readPages);
+    unsynced.readChanges(stream.takeWaitingForChanges());
   }
 
-  /** A reader of the pool has finished its turn for {@code watcher} and its twins. */
-  void returned(Watcher watcher, UnsyncedWatches.Outcome outcome) {
-    WatchStream stream = watcher.stream();
-    stream.reads(-1);
+  /** A reader of the pool has stopped reading the initial state of {@code watcher}. */
+  void returnedFromPages(Watcher watcher, UnsyncedWatches.Outcome outcome) {
+    watcher.stream().pagesRead();
+    returned(Map.of(watcher, outcome));
+  }
+
+  /** A reader of the pool has stopped reading for these watches and their twins. */
+  void returned(Map<Watcher, UnsyncedWatches.Outcome> outcomes) {
+    outcomes.forEach(this::returned);
+    // Only after all are queued, so that watches that need the same events wait together.
+    outcomes.keySet().forEach(watcher -> pump(watcher.stream()));
+  }
+
+  private void returned(Watcher watcher, UnsyncedWatches.Outcome outcome) {
+    watcher.stream().read();
     watcher.unblock();
     boolean joined = outcome instanceof UnsyncedWatches.Caught && synced.join(watcher);
     List<Watcher> all = watcher.withTwins();
@@ -142,7 +152,6 @@ final class WatchLifecycle {
         fallBehind(each);
       }
     }
-    pump(stream);
   }
 
   /** Ends {@code watcher}. {@code why} is empty if its owner asked for that. */

@@ -14,6 +14,8 @@ public record WatchSettings(long ringBytes, int ringRevisions, int watchesPerStr
 
   private static final int RING_REVISIONS = 1 << 16;
 
+  private static final int TURN_CHANGES = 2_048;
+
   public WatchSettings {
     if (ringBytes < 1 || watchesPerStream < 1) {
       throw new IllegalArgumentException("every limit must be at least 1");
@@ -22,6 +24,11 @@ public record WatchSettings(long ringBytes, int ringRevisions, int watchesPerStr
       throw new IllegalArgumentException(
           "ringRevisions must be a power of two, but is " + ringRevisions);
     }
+  }
+
+  /** The changes that one turn of a reader covers. It may read more to complete a revision. */
+  int turnChanges() {
+    return Math.min(TURN_CHANGES, ringRevisions);
   }
 
   /** The default limits, with an event buffer of {@code ringBytes}. */

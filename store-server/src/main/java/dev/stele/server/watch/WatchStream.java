@@ -9,7 +9,6 @@ import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.StateStore;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -24,10 +23,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WatchStream {
   /**
-   * The maximum number of pool readers that work for one stream at a time, so that other streams
-   * get their turns.
+   * The maximum number of initial states that are read for one stream at a time, so that other
+   * streams get their turns.
    */
-  private static final int READS_MAX = 2;
+  private static final int PAGE_READS_MAX = 2;
 
   private final WatchSink sink;
   private final WatchContext context;
@@ -36,9 +35,11 @@ public final class WatchStream {
   /** The following fields belong to the watch thread. */
   private final Map<Long, Watcher> watchers = new LinkedHashMap<>();
 
-  private final Set<Watcher> waiting = new LinkedHashSet<>();
+  private final Set<Watcher> waitingForPages = new LinkedHashSet<>();
+  private final Set<Watcher> waitingForChanges = new LinkedHashSet<>();
   private final Set<Watcher> unmarked = new LinkedHashSet<>();
-  private int reader;
+  private int reads;
+  private int pageReads;
   private boolean closed;
   private boolean draining;
 
@@ -332,9 +333,9 @@ public final class WatchStream {
     return watchers.values();
   }
 
-  /** Watches that are behind and wait for their turn. */
-  Set<Watcher> waiting() {
-    return waiting;
+  /** Queues a watch that is behind until the stream accepts messages. */
+  void await(Watcher watcher) {
+    (watcher.initial().isPresent() ? waitingForPages : waitingForChanges).add(watcher);
   }
 
   /** Watches that still have to send a progress notification. */
@@ -344,38 +345,58 @@ public final class WatchStream {
 
   /** Whether a watch is behind. */
   boolean isCatchingUp() {
-    return reader > 0 || !waiting.isEmpty();
+    return reads > 0 || hasWaiting();
   }
 
-  boolean mayRead() {
-    return reader < READS_MAX && !waiting.isEmpty();
+  boolean hasWaiting() {
+    return !waitingForPages.isEmpty() || !waitingForChanges.isEmpty();
   }
 
-  /** Takes the next waiting watch, together with the later ones that need the same events. */
-  Watcher nextWaiting() {
-    Iterator<Watcher> rest = waiting.iterator();
-    Watcher next = rest.next();
-    rest.remove();
-    List<Watcher> same = new ArrayList<>();
-    while (rest.hasNext()) {
-      Watcher other = rest.next();
-      if (!other.isTwinOf(next)) {
-        break;
-      }
-      rest.remove();
-      same.add(other);
+  /** Takes the watches that may read their initial state now. */
+  List<Watcher> takeWaitingForPages() {
+    List<Watcher> taken = waitingForPages.stream().limit(PAGE_READS_MAX - pageReads).toList();
+    for (Watcher watcher : taken) {
+      waitingForPages.remove(watcher);
+      watcher.state(Watcher.State.READING);
     }
-    next.twins(same);
-    return next;
+    pageReads += taken.size();
+    reads += taken.size();
+    return taken;
   }
 
-  void reads(int more) {
-    reader += more;
+  /** Takes all watches that need changes. Neighbours that need the same events become twins. */
+  List<Watcher> takeWaitingForChanges() {
+    List<Watcher> taken = new ArrayList<>();
+    List<Watcher> twins = List.of();
+    for (Watcher watcher : waitingForChanges) {
+      watcher.state(Watcher.State.READING);
+      if (!taken.isEmpty() && watcher.isTwinOf(taken.get(taken.size() - 1))) {
+        twins.add(watcher);
+      } else {
+        twins = new ArrayList<>(0);
+        watcher.twins(twins);
+        taken.add(watcher);
+      }
+    }
+    waitingForChanges.clear();
+    reads += taken.size();
+    return taken;
+  }
+
+  /** A read for a watch that was taken has ended. */
+  void read() {
+    reads--;
+  }
+
+  /** Called in addition to {@link #read} if the watch was taken for its initial state. */
+  void pagesRead() {
+    pageReads--;
   }
 
   void remove(Watcher watcher) {
     watchers.remove(watcher.spec().id(), watcher);
-    waiting.remove(watcher);
+    waitingForPages.remove(watcher);
+    waitingForChanges.remove(watcher);
     unmarked.remove(watcher);
     if (draining && ending == null) {
       // The watch has yet to send its last message.

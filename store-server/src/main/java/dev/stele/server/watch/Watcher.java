@@ -9,7 +9,6 @@ import dev.stele.server.memory.Reservation;
 import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
 import dev.stele.server.watch.SyncedWatches.ProgressNotifier;
-import dev.stele.server.watch.UnsyncedWatches.InitialState;
 import dev.stele.server.watch.WatchFeed.Holds;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -64,6 +63,7 @@ final class Watcher {
   private List<Watcher> twins = List.of();
 
   private boolean blocked;
+  private boolean ignoresFullStream;
   private volatile long behindFrom;
   private volatile long told;
   private volatile boolean stopping;
@@ -134,10 +134,7 @@ final class Watcher {
 
   /** Whether one read can serve both this watch and {@code other}, which are behind. */
   boolean isTwinOf(Watcher other) {
-    return initial == null
-        && other.initial == null
-        && cursor.equals(other.cursor)
-        && spec.sharesEventsWith(other.spec);
+    return cursor.equals(other.cursor) && spec.sharesEventsWith(other.spec);
   }
 
   /** Makes the watches in {@code same} share this watch's reads from now on. */
@@ -205,6 +202,14 @@ final class Watcher {
     return !blocked && passed(batch.flush());
   }
 
+  /** Like {@link #flush}, but needs only memory: the caller bounds what the stream is sent. */
+  boolean flushEvenIfFull() {
+    ignoresFullStream = true;
+    boolean went = flush();
+    ignoresFullStream = false;
+    return went;
+  }
+
   private boolean passed(boolean went) {
     if (!went) {
       blocked = true;
@@ -248,7 +253,7 @@ final class Watcher {
   }
 
   private boolean send(List<Bytes> events, boolean fragment, long through) {
-    if (stopping || !stream.sink().isReady() || endIfForbidden()) {
+    if (stopping || !(ignoresFullStream || stream.sink().isReady()) || endIfForbidden()) {
       return false;
     }
     if (fragment && stream.sink().needsWholeRevisions()) {
@@ -329,6 +334,16 @@ final class Watcher {
     }
     told = Math.max(told, revision);
     send(new WatchMessage.Progress(revision, context.leader().isKnown()));
+  }
+
+  /**
+   * If nothing matches for a long time, a watch that is behind must still show that it is alive.
+   */
+  void markIfDue() {
+    if (cursor.index() == 0 && isMarkDue()) {
+      mark(cursor.revision() - 1);
+    }
+    twins.forEach(Watcher::markIfDue);
   }
 
   /** Whether nothing was sent for so long that a progress notification is due. */
@@ -428,6 +443,9 @@ final class Watcher {
 
     /** A message of this size takes no further revision. */
     static final int ENOUGH_BYTES = 64 << 10;
+
+    /** A reference to an event in a watch's growing list. */
+    static final int REFERENCE_BYTES = 8;
 
     private final Exit exit;
     private List<Bytes> events = new ArrayList<>(1);

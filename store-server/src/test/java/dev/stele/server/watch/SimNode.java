@@ -21,7 +21,7 @@ final class SimNode implements ReadIndex, Leadership {
   private final Truth truth;
   private final Random random;
   private final AtomicLong nanos;
-  private final SimStore store;
+  final SimStore store;
   private final WatchFeed feed;
   private final WatchManager manager;
   private final List<Runnable> pool = new ArrayList<>();
@@ -123,6 +123,20 @@ final class SimNode implements ReadIndex, Leadership {
   void hubOnly() {
     manager.step();
     forgetLoneliness();
+  }
+
+  /** Lets the pool take one turn, during which the node applies entries. */
+  void poolRacingApply() {
+    if (!pool.isEmpty()) {
+      store.afterSnapshot =
+          () -> {
+            for (int i = 0; i < 3; i++) {
+              apply();
+            }
+          };
+      pool.remove(0).run();
+      store.afterSnapshot = () -> {};
+    }
   }
 
   /** Lets only the pool work. */

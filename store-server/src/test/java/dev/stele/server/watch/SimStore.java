@@ -35,6 +35,14 @@ final class SimStore implements StateStore {
   long floor;
   long reclaimed;
 
+  /** The changes that scans have passed, and those that they had to decode. */
+  long scanned;
+
+  long decoded;
+
+  /** What happens while a reader holds its new snapshot. */
+  Runnable afterSnapshot = () -> {};
+
   SimStore(Truth truth) {
     this.truth = truth;
   }
@@ -46,7 +54,9 @@ final class SimStore implements StateStore {
 
   @Override
   public Snapshot snapshot() {
-    return new Moment(applied, floor, reclaimed);
+    Snapshot snapshot = new Moment(applied, floor, reclaimed);
+    afterSnapshot.run();
+    return snapshot;
   }
 
   @Override
@@ -185,10 +195,28 @@ final class SimStore implements StateStore {
         if (change.at().revision() > applied) {
           return;
         }
-        if (change.at().revision() > reclaimed && !visitor.offer(change)) {
+        if (change.at().revision() > reclaimed && !offer(change, visitor)) {
           return;
         }
       }
+    }
+
+    private boolean offer(Change change, ChangeVisitor visitor) {
+      scanned++;
+      Step step = visitor.preview(change.at(), change.key());
+      if (step != Step.VISIT) {
+        return step == Step.SKIP;
+      }
+      decoded++;
+      return visitor.visit(change);
+    }
+
+    @Override
+    public Optional<Row> before(Change change) {
+      if (change.at().revision() > applied) {
+        throw new IllegalStateException("the snapshot is older than " + change.at());
+      }
+      return Snapshot.super.before(change);
     }
 
     @Override

@@ -60,7 +60,8 @@ final class Simulation {
       case 0, 1, 2, 3 -> truth.commit();
       case 4, 5, 6, 7, 8 -> node.apply();
       case 9, 10, 11 -> node.hubOnly();
-      case 12, 13, 14, 15 -> node.work();
+      case 12, 13, 14 -> node.work();
+      case 15 -> node.poolRacingApply();
       case 16, 17 -> client.read(1 + random.nextInt(5));
       case 18 -> node.reclaim();
       case 19 -> client.retry();

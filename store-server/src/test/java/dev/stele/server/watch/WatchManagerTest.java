@@ -244,10 +244,13 @@ final class WatchManagerTest {
   @Test
   void watchAheadOfHubGetsProgressAtItsOwnRevision() {
     write("desired/a");
-    stream.create(spec(1, new WatchSpec.InitialState(), "desired/"));
-    node.hubOnly();
+    sink.ready = false;
+    stream.create(spec(1, new WatchSpec.From(1), "desired/"));
     node.hubOnly();
     nanos.addAndGet(TimeUnit.SECONDS.toNanos(2));
+    node.hubOnly();
+    sink.ready = true;
+    stream.ready();
     node.hubOnly();
     sink.took();
     truth.put("desired/a", 10);
