@@ -97,6 +97,9 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
     Gauge.builder("stele.store.history.bytes", store, all -> all.historyBytesAfter(0))
         .description("Disk space of history, above and below the compaction revision")
         .register(registry);
+    FunctionCounter.builder("stele.store.rows.read", store, RocksStateStore::rowsRead)
+        .description("Rows read from RocksDB, including the deleted keys that scans passed over")
+        .register(registry);
     FunctionCounter.builder("stele.store.waits", store, RocksStateStore::waits)
         .description("Log entries that waited for RocksDB: the disk is too slow")
         .register(registry);

@@ -147,6 +147,7 @@ final class NodeStarter {
     opened.first(requests::close);
     requests.monitor().track("caches", "raft_log", consensus::cachedLogBytes);
     requests.monitor().track("caches", "rows", store::rowCacheBytes);
+    requests.monitor().track("caches", "segments", store::segmentBytes);
     if (consensus instanceof ConsensusNode voter) {
       voter.overloadedWhile(requests.memory()::isContended);
     }

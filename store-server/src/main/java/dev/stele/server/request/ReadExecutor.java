@@ -369,8 +369,14 @@ public final class ReadExecutor {
 
     @Override
     public void scan(KeyRange range, RowVisitor visitor) {
+      scan(range, 0, visitor);
+    }
+
+    @Override
+    public void scan(KeyRange range, long revision, RowVisitor visitor) {
       snapshot.scan(
           range,
+          revision,
           row -> {
             count();
             return visitor.visit(row);
@@ -378,9 +384,27 @@ public final class ReadExecutor {
     }
 
     @Override
-    public void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+    public long countHeads(KeyRange range, long revision, Consumer<EtcdHead> visitor) {
+      return snapshot.countHeads(
+          range,
+          revision,
+          head -> {
+            count();
+            visitor.accept(head);
+          });
+    }
+
+    @Override
+    public Optional<Change> changeNear(Key key, Position from) {
+      count();
+      return snapshot.changeNear(key, from);
+    }
+
+    @Override
+    public void scanHeads(KeyRange range, long revision, Predicate<EtcdHead> visitor) {
       snapshot.scanHeads(
           range,
+          revision,
           head -> {
             count();
             return visitor.test(head);

@@ -221,12 +221,17 @@ final class LatestView implements View {
 
   @Override
   public void scan(KeyRange range, RowVisitor visitor) {
+    scan(range, 0, visitor);
+  }
+
+  @Override
+  public void scan(KeyRange range, long revision, RowVisitor visitor) {
     uses.beginOrThrow(RocksStateStore.NAME);
     try {
       boolean unused =
           ask(
               view -> {
-                view.scan(range, visitor);
+                view.scan(range, revision, visitor);
                 return true;
               });
     } finally {

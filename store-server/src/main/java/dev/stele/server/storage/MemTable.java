@@ -89,7 +89,8 @@ final class MemTable {
     long taken = 0;
     for (Change change : effects.changes()) {
       changes.append(change);
-      rows.put(change.key(), change.row(), stamp, onlyLatestIsRead);
+      boolean creates = change instanceof Change.Put put && put.creates();
+      rows.put(change.key(), change.row(), creates, stamp, onlyLatestIsRead);
       taken += sizeBytes(change);
     }
     for (SessionChange session : effects.sessions()) {
@@ -247,9 +248,16 @@ final class MemTable {
      * @return the replaced value; null if there was none here
      */
     @Nullable V put(K key, V value, long stamp, boolean onlyLatestIsRead) {
+      return put(key, value, false, stamp, onlyLatestIsRead);
+    }
+
+    /**
+     * @param creates whether the key had no value before, here or below
+     */
+    @Nullable V put(K key, V value, boolean creates, long stamp, boolean onlyLatestIsRead) {
       Cell<K, V> cell = cells.get(key);
       if (cell == null) {
-        cell = new Cell<>(key, new Version<>(value, stamp, null));
+        cell = new Cell<>(key, creates, new Version<>(value, stamp, null));
         cells.put(key, cell);
         unordered.add(cell);
         return null;
@@ -262,6 +270,11 @@ final class MemTable {
       }
       cell.head = new Version<>(value, stamp, below);
       return head.value;
+    }
+
+    /** Whether the first put of {@code key}, which is here, created it. */
+    boolean isNew(K key) {
+      return cells.get(key).isNew;
     }
 
     /** The value of {@code key} as of {@code stamp}. Null if it is not here. */
@@ -309,9 +322,11 @@ final class MemTable {
     /** A key with its versions. */
     static final class Cell<K, V> {
       private final K key;
+      private final boolean isNew;
       private volatile Version<V> head;
 
-      private Cell(K key, Version<V> head) {
+      private Cell(K key, boolean isNew, Version<V> head) {
+        this.isNew = isNew;
         this.key = key;
         this.head = head;
       }

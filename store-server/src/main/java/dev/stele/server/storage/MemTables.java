@@ -58,6 +58,9 @@ import org.rocksdb.RocksIterator;
  * state is replaced, and nobody uses RocksDB while holding that lock.
  */
 final class MemTables {
+  /** The segments may use the heap size divided by this value. */
+  private static final int SEGMENTS_HEAP_SHARE = 64;
+
   private final RocksDatabase database;
   private final MemTableBatch batch;
   private final LongReplies longReplies;
@@ -94,7 +97,13 @@ final class MemTables {
     files = new HistoryFiles(database, open);
     StoreMeta meta = standing.meta();
     BaseSnapshot base =
-        new BaseSnapshot(database, standing.applied(), meta.floor(), reclaimed, open);
+        new BaseSnapshot(
+            database,
+            standing.applied(),
+            meta.floor(),
+            reclaimed,
+            new SegmentCache(Runtime.getRuntime().maxMemory() / SEGMENTS_HEAP_SHARE),
+            open);
     current =
         new StateVersion(
             standing.applied(), meta, base, MemTable.NONE, MemTable.NONE.next(), unreleased);
@@ -232,6 +241,7 @@ final class MemTables {
         sealed,
         new MergedView(
             before.view(),
+            before.segments(),
             MemTable.NONE,
             sealed,
             sealed.changes().size(),
@@ -242,7 +252,10 @@ final class MemTables {
     }
     Position reclaimed = before.reclaimed();
     long floor = sealed.sealedMeta().floor();
-    put(new BaseSnapshot(database, sealed.sealedAt(), floor, reclaimed, open), MemTable.NONE);
+    SegmentCache segments = before.segments().after(sealed.changes());
+    put(
+        new BaseSnapshot(database, sealed.sealedAt(), floor, reclaimed, segments, open),
+        MemTable.NONE);
     writeBackTimes.accept(Ticker.SYSTEM.nanos() - beganNanos);
   }
 
@@ -290,9 +303,13 @@ final class MemTables {
       boolean more = deletes.size() == maxDeletes;
       Position reclaimed = more ? deletes.get(maxDeletes - 1).modified() : Position.endOf(through);
       pruner.write(deletes, reclaimed);
+      if (!more) {
+        base.segments().reclaimed(through);
+      }
       // Take a new snapshot, or an idle store would keep the deleted rows in its files.
       put(
-          new BaseSnapshot(database, base.applied(), base.floor(), reclaimed, open),
+          new BaseSnapshot(
+              database, base.applied(), base.floor(), reclaimed, base.segments(), open),
           current.sealed());
       return more;
     }
@@ -333,7 +350,8 @@ final class MemTables {
       // Take a new snapshot, or an idle store would keep the deleted rows in its files.
       BaseSnapshot base = current.base();
       put(
-          new BaseSnapshot(database, base.applied(), base.floor(), base.reclaimed(), open),
+          new BaseSnapshot(
+              database, base.applied(), base.floor(), base.reclaimed(), base.segments(), open),
           current.sealed());
       return current.base().number();
     }

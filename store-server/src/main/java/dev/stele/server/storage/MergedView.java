@@ -34,7 +34,10 @@ import org.jspecify.annotations.Nullable;
  * them, and its position tells in which.
  */
 final class MergedView {
+  private static final int NEAR_CHANGES = 256;
+
   private final RocksView base;
+  private final SegmentCache segments;
   private final MemTable sealed;
   private final MemTable active;
   private final int activeChanges;
@@ -42,13 +45,21 @@ final class MergedView {
 
   /**
    * @param base the snapshot of RocksDB
+   * @param segments of that snapshot
    * @param sealed no longer written to
    * @param active entries after {@code stamp} may still be written to it
    * @param activeChanges how many of its changes count
    * @param stamp of the last entry that counts
    */
-  MergedView(RocksView base, MemTable sealed, MemTable active, int activeChanges, long stamp) {
+  MergedView(
+      RocksView base,
+      SegmentCache segments,
+      MemTable sealed,
+      MemTable active,
+      int activeChanges,
+      long stamp) {
     this.base = base;
+    this.segments = segments;
     this.sealed = sealed;
     this.active = active;
     this.activeChanges = activeChanges;
@@ -88,43 +99,75 @@ final class MergedView {
     return leaseState == null ? base.leaseState(name) : leaseState;
   }
 
-  void scan(KeyRange range, View.RowVisitor visitor) {
+  /** See {@link View#scan(KeyRange, long, View.RowVisitor)}. */
+  void scan(KeyRange range, long revision, View.RowVisitor visitor) {
     if (range.isEmpty()) {
       return;
     }
-    if (active.rows().isEmpty() && sealed.rows().isEmpty()) {
-      base.scan(range, visitor);
-      return;
-    }
-    MergeIterator<Key, Row> merge =
-        new MergeIterator<>(
-            within(active.rows().ordered(), range),
-            within(sealed.rows().ordered(), range),
-            stamp,
-            (key, row) -> visitor.visit(row));
-    base.scan(range, row -> merge.below(row.key(), row));
+    MergeIterator<Key, Row> merge = merge(range, (key, row) -> visitor.visit(row));
+    long unused =
+        new SegmentScan<>(
+                base.facts(), segments, revision, false, row -> merge.below(row.key(), row))
+            .run(range);
     merge.finish();
   }
 
-  void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+  void scanHeads(KeyRange range, long revision, Predicate<EtcdHead> visitor) {
     if (range.isEmpty()) {
       return;
     }
-    MergeIterator<Key, Row> merge =
-        new MergeIterator<>(
-            within(active.rows().ordered(), range),
-            within(sealed.rows().ordered(), range),
-            stamp,
-            (key, row) -> visitor.test(EtcdHead.of(row)));
-    base.scanHeads(
-        range,
+    MergeIterator<Key, Row> merge = merge(range, (key, row) -> visitor.test(EtcdHead.of(row)));
+    Predicate<EtcdHead> below =
         head -> {
           if (merge.reaches(head.key())) {
             merge.wantsMore = visitor.test(head);
           }
           return merge.wantsMore;
-        });
+        };
+    long unused = new SegmentScan<>(base.heads(), segments, revision, false, below).run(range);
     merge.finish();
+  }
+
+  /** See {@link View#countHeads}. */
+  long countHeads(KeyRange range, long revision, Consumer<EtcdHead> visitor) {
+    if (range.isEmpty()) {
+      return 0;
+    }
+    // The facts of RocksDB that a memtable replaces, and that a segment has counted nevertheless.
+    long[] replaced = {0};
+    MergeIterator<Key, Row> merge =
+        merge(
+            range,
+            (key, row) -> {
+              replaced[0] += replacesFact(key) ? 1 : 0;
+              visitor.accept(EtcdHead.of(row));
+              return true;
+            });
+    Predicate<EtcdHead> below =
+        head -> {
+          if (merge.reaches(head.key())) {
+            visitor.accept(head);
+          } else if (!head.isTombstone()) {
+            replaced[0]--;
+          }
+          return true;
+        };
+    long counted = new SegmentScan<>(base.heads(), segments, revision, true, below).run(range);
+    merge.finish();
+    return counted - replaced[0];
+  }
+
+  /** Whether RocksDB has a fact for a key that is in a memtable. */
+  private boolean replacesFact(Key key) {
+    return !(sealed.rows().at(key, stamp) == null ? active : sealed).rows().isNew(key);
+  }
+
+  private MergeIterator<Key, Row> merge(KeyRange range, MergeIterator.Sink<Key, Row> sink) {
+    return new MergeIterator<>(
+        within(active.rows().ordered(), range),
+        within(sealed.rows().ordered(), range),
+        stamp,
+        sink);
   }
 
   /** The rows of a range. Keys compare by their bytes, so the bounds need not be valid keys. */
@@ -174,6 +217,25 @@ final class MergedView {
 
   Optional<Change> change(Position position) {
     return isInMemory(position) ? inMemory(position) : base.change(position);
+  }
+
+  /** See {@link History#changeNear}. */
+  Optional<Change> changeNear(Key key, Position from) {
+    Optional<Change> sampled = isInMemory(from) ? Optional.empty() : base.sampledChange(key, from);
+    return sampled
+        .or(() -> firstNear(sealed.changes(), sealed.changes().size(), key, from))
+        .or(() -> firstNear(active.changes(), activeChanges, key, from));
+  }
+
+  /** A key with many changes in a memtable has one among any few hundred. */
+  private static Optional<Change> firstNear(ChangeList changes, int count, Key key, Position from) {
+    int first = changes.seek(from, count);
+    for (int at = first; at < Math.min(count, first + NEAR_CHANGES); at++) {
+      if (changes.get(at).key().equals(key)) {
+        return Optional.of(changes.get(at));
+      }
+    }
+    return Optional.empty();
   }
 
   private boolean isInMemory(Position position) {

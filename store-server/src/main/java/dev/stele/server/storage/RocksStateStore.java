@@ -67,6 +67,7 @@ public final class RocksStateStore implements StateStore {
   private final MemTables memTables;
   private final FileMerger merger;
   private final RowPruner pruner;
+  private final VersionIndex versions;
   private final long memTableBytes;
   private final LatestView latest;
   private final PermissionsCache permissions = new PermissionsCache();
@@ -100,6 +101,7 @@ public final class RocksStateStore implements StateStore {
     memTables = new MemTables(database, standing, reclaimed, MEM_TABLES_MAX * shareBytes);
     merger = new FileMerger(database);
     pruner = new RowPruner(database, memTables);
+    versions = new VersionIndex(database);
     durable = standing.applied();
     progress = standing.progress();
     latest = new LatestView(settings.rowCacheBytes(), uses, memTables);
@@ -357,11 +359,16 @@ public final class RocksStateStore implements StateStore {
     }
   }
 
-  /** See {@link RowPruner#limit}. For the thread of the {@link SpaceReclaimer}. */
+  /**
+   * See {@link RowPruner#limit} and {@link VersionIndex#prune}. For the thread of the {@link
+   * SpaceReclaimer}.
+   */
   void limitReclaimed(long allowanceBytes, Throttle pace) throws InterruptedException {
     uses.beginOrThrow(NAME);
     try {
       pruner.limit(allowanceBytes, pace);
+      StateVersion state = memTables.current();
+      versions.prune(state.base().reclaimed().revision(), state.meta().revision(), pace);
     } finally {
       uses.done();
     }
@@ -434,6 +441,16 @@ public final class RocksStateStore implements StateStore {
   /** The memory of the row cache outside the heap. Any thread. */
   public long rowCacheBytes() {
     return latest.offHeapRows().allocatedBytes();
+  }
+
+  /** The heap of the {@link SegmentCache}. Any thread. */
+  public long segmentBytes() {
+    return memTables.current().base().segments().heapBytes();
+  }
+
+  /** The rows that were read from RocksDB since the start, deleted ones included. Any thread. */
+  public long rowsRead() {
+    return database.rowsRead();
   }
 
   /** How many entries had to wait for RocksDB since the start. Any thread. */

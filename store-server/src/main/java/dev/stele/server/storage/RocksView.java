@@ -46,6 +46,8 @@ import org.rocksdb.Slice;
 final class RocksView {
   private final RocksDatabase database;
   private final ReadOptions options;
+  private final Facts facts = new Facts();
+  private final Heads heads = new Heads();
 
   RocksView(RocksDatabase database, ReadOptions options) {
     this.database = database;
@@ -194,6 +196,7 @@ final class RocksView {
     byte[] start = new byte[ChangeCodec.KEY_WITHIN_BYTES];
     try (RocksIterator iterator = database.iterator(ColumnFamily.HISTORY, options)) {
       for (iterator.seek(key.toBytes()); wantsMore && iterator.isValid(); iterator.next()) {
+        database.countRowsRead(1);
         wantsMore = offerChange(iterator, start, visitor);
       }
       database.check(ColumnFamily.HISTORY, iterator);
@@ -239,33 +242,138 @@ final class RocksView {
     }
   }
 
+  /** The first change of {@code key} from {@code from} on that the {@link VersionIndex} has. */
+  Optional<Change> sampledChange(Key key, Position from) {
+    return VersionIndex.next(database, options, key, from)
+        .flatMap(this::change)
+        .filter(change -> change.key().equals(key));
+  }
+
   void scan(KeyRange range, View.RowVisitor visitor) {
-    if (range.isEmpty()) {
-      return;
-    }
-    try (Slice end = range.to().map(to -> new Slice(to.unsafeArray())).orElse(null);
-        ReadOptions bounded = new ReadOptions(options)) {
-      if (end != null) {
-        bounded.setIterateUpperBound(end);
-      }
-      try (RocksIterator iterator = database.iterator(ColumnFamily.FACTS, bounded)) {
-        visit(iterator, range.from(), visitor);
-      }
-    }
+    facts.scan(range, visitor::visit);
   }
 
   /**
    * Visits the heads in {@code range}, which has an upper bound, until the visitor returns false.
    */
   void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
-    try (Slice end = new Slice(HeadCodec.key(range.to().orElseThrow()));
-        ReadOptions bounded = new ReadOptions(options).setIterateUpperBound(end);
-        RocksIterator iterator = database.iterator(HeadCodec.FAMILY, bounded)) {
-      iterator.seek(HeadCodec.key(range.from()));
-      while (iterator.isValid() && visitor.test(decodeHead(iterator.key(), iterator.value()))) {
-        iterator.next();
+    heads.scan(range, visitor);
+  }
+
+  SegmentScan.Table<Row> facts() {
+    return facts;
+  }
+
+  SegmentScan.Table<EtcdHead> heads() {
+    return heads;
+  }
+
+  /** The rows of one family, by the keys of their facts. */
+  private abstract class Rows<T> implements SegmentScan.Table<T> {
+    private final ColumnFamily family;
+
+    Rows(ColumnFamily family) {
+      this.family = family;
+    }
+
+    abstract byte[] rowKey(Bytes key);
+
+    abstract T read(byte[] rowKey, byte[] value);
+
+    @Override
+    public void scan(KeyRange range, Predicate<T> visitor) {
+      if (range.isEmpty()) {
+        return;
       }
-      database.check(HeadCodec.FAMILY, iterator);
+      long rows = -skipped();
+      try (Slice end = range.to().isPresent() ? new Slice(rowKey(range.to().get())) : null;
+          ReadOptions bounded =
+              end == null ? null : new ReadOptions(options).setIterateUpperBound(end);
+          RocksIterator iterator = database.iterator(family, bounded == null ? options : bounded)) {
+        for (iterator.seek(rowKey(range.from())); iterator.isValid(); iterator.next()) {
+          rows++;
+          if (!visitor.test(read(iterator.key(), iterator.value()))) {
+            break;
+          }
+        }
+        database.check(family, iterator);
+      } finally {
+        database.countRowsRead(rows + skipped());
+      }
+    }
+
+    @Override
+    public Optional<T> get(Key key) {
+      byte[] rowKey = rowKey(key.bytes());
+      byte[] value = database.get(family, options, rowKey);
+      return value == null ? Optional.empty() : Optional.of(read(rowKey, value));
+    }
+
+    @Override
+    public long skipped() {
+      return database.deletesSkipped();
+    }
+  }
+
+  private final class Facts extends Rows<Row> {
+    Facts() {
+      super(ColumnFamily.FACTS);
+    }
+
+    @Override
+    byte[] rowKey(Bytes key) {
+      return key.unsafeArray();
+    }
+
+    @Override
+    Row read(byte[] rowKey, byte[] value) {
+      return decode(Key.trusted(Bytes.wrap(rowKey)), value);
+    }
+
+    @Override
+    public Key key(Row row) {
+      return row.key();
+    }
+
+    @Override
+    public Position modified(Row row) {
+      return row.modified();
+    }
+
+    @Override
+    public boolean isTombstone(Row row) {
+      return row instanceof Tombstone;
+    }
+  }
+
+  private final class Heads extends Rows<EtcdHead> {
+    Heads() {
+      super(HeadCodec.FAMILY);
+    }
+
+    @Override
+    byte[] rowKey(Bytes key) {
+      return HeadCodec.key(key);
+    }
+
+    @Override
+    EtcdHead read(byte[] rowKey, byte[] value) {
+      return decodeHead(rowKey, value);
+    }
+
+    @Override
+    public Key key(EtcdHead head) {
+      return head.key();
+    }
+
+    @Override
+    public Position modified(EtcdHead head) {
+      return head.modified();
+    }
+
+    @Override
+    public boolean isTombstone(EtcdHead head) {
+      return head.isTombstone();
     }
   }
 
@@ -314,14 +422,6 @@ final class RocksView {
       }
       database.check(ColumnFamily.BINDINGS, iterator);
     }
-  }
-
-  private void visit(RocksIterator iterator, Bytes from, View.RowVisitor visitor) {
-    boolean wantsMore = true;
-    for (iterator.seek(from.unsafeArray()); wantsMore && iterator.isValid(); iterator.next()) {
-      wantsMore = visitor.visit(decode(Key.trusted(Bytes.wrap(iterator.key())), iterator.value()));
-    }
-    database.check(ColumnFamily.FACTS, iterator);
   }
 
   private Row decode(Key key, byte[] value) {

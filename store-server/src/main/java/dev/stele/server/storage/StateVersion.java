@@ -102,7 +102,8 @@ final class StateVersion {
 
   /** Use it only between {@link RefCount#begin} and {@link RefCount#done}. */
   MergedView view() {
-    return new MergedView(base.view(), sealed, active, activeChanges, applied.index());
+    return new MergedView(
+        base.view(), base.segments(), sealed, active, activeChanges, applied.index());
   }
 
   RefCount uses() {
@@ -119,6 +120,7 @@ final class StateVersion {
     private final Position reclaimed;
     private final long number;
     private final RocksView view;
+    private final SegmentCache segments;
     private final RefCount uses;
 
     /**
@@ -128,6 +130,7 @@ final class StateVersion {
      * @param applied the last entry whose rows are in RocksDB
      * @param floor the compaction revision after that entry
      * @param reclaimed how far history is reclaimed
+     * @param segments valid for the rows that RocksDB has now
      * @param open notified of this snapshot and of its release
      */
     BaseSnapshot(
@@ -135,7 +138,9 @@ final class StateVersion {
         LogPosition applied,
         long floor,
         Position reclaimed,
+        SegmentCache segments,
         OpenStates open) {
+      this.segments = segments;
       this.applied = applied;
       this.floor = floor;
       this.reclaimed = reclaimed;
@@ -163,6 +168,10 @@ final class StateVersion {
 
     Position reclaimed() {
       return reclaimed;
+    }
+
+    SegmentCache segments() {
+      return segments;
     }
 
     /** RocksDB's sequence number of the snapshot. */
@@ -360,19 +369,44 @@ final class StateVersion {
 
     @Override
     public void scan(KeyRange range, RowVisitor visitor) {
+      scan(range, 0, visitor);
+    }
+
+    @Override
+    public void scan(KeyRange range, long revision, RowVisitor visitor) {
       calls.beginOrThrow(NAME);
       try {
-        view.scan(range, visitor);
+        view.scan(range, revision, visitor);
       } finally {
         calls.done();
       }
     }
 
     @Override
-    public void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+    public void scanHeads(KeyRange range, long revision, Predicate<EtcdHead> visitor) {
       calls.beginOrThrow(NAME);
       try {
-        view.scanHeads(range, visitor);
+        view.scanHeads(range, revision, visitor);
+      } finally {
+        calls.done();
+      }
+    }
+
+    @Override
+    public long countHeads(KeyRange range, long revision, Consumer<EtcdHead> visitor) {
+      calls.beginOrThrow(NAME);
+      try {
+        return view.countHeads(range, revision, visitor);
+      } finally {
+        calls.done();
+      }
+    }
+
+    @Override
+    public Optional<Change> changeNear(Key key, Position from) {
+      calls.beginOrThrow(NAME);
+      try {
+        return view.changeNear(key, from);
       } finally {
         calls.done();
       }

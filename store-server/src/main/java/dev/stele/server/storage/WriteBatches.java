@@ -150,6 +150,7 @@ public final class WriteBatches {
     private final int leasesId;
     private final int bindingsId;
     private final int headsId;
+    private final int versionsId;
     private final int metaId;
     private final BinaryWriter key = new BinaryWriter(16);
     private final BinaryWriter value = new BinaryWriter(1024);
@@ -173,6 +174,7 @@ public final class WriteBatches {
       this.leasesId = id.applyAsInt(ColumnFamily.LEASES);
       this.bindingsId = id.applyAsInt(ColumnFamily.BINDINGS);
       this.headsId = id.applyAsInt(HeadCodec.FAMILY);
+      this.versionsId = id.applyAsInt(VersionIndex.FAMILY);
       this.metaId = id.applyAsInt(ColumnFamily.META);
     }
 
@@ -228,6 +230,8 @@ public final class WriteBatches {
         }
         if (changes.get(i) instanceof Change.Deleted deleted) {
           putDelete(deleted.row());
+        } else if (VersionIndex.hasRowFor(changes.get(i))) {
+          putVersion(changes.get(i));
         }
       }
       for (VersionedRows.Cell<SessionId, Optional<Session>> cell : memTable.sessions().sorted()) {
@@ -270,6 +274,13 @@ public final class WriteBatches {
       value.clear();
       HeadCodec.write(EtcdHead.of(row), value);
       batch.put(headsId, HeadCodec.key(row.key().bytes()), value);
+    }
+
+    private void putVersion(Change change) {
+      key.clear();
+      VersionIndex.writeKey(change.key(), change.at(), key);
+      value.clear();
+      batch.put(versionsId, key, value);
     }
 
     private void putDelete(Tombstone tombstone) {

@@ -93,7 +93,7 @@ final class HeadIndexTest {
     try (RocksStateStore target = Copying.open(directory.resolve("target"));
         StateStore.Snapshot snapshot = target.snapshot()) {
       List<Bytes> keys = new ArrayList<>();
-      snapshot.scanHeads(EtcdKeys.ALL, head -> keys.add(head.key().bytes()));
+      snapshot.scanHeads(EtcdKeys.ALL, 0, head -> keys.add(head.key().bytes()));
       assertThat(keys).containsExactly(A);
     }
   }

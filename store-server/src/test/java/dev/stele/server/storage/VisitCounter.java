@@ -33,8 +33,9 @@ public final class VisitCounter {
   }
 
   private Object call(View view, Method method, Object @Nullable [] arguments) throws Throwable {
-    if (arguments != null && arguments.length == 2) {
-      arguments[1] = counting(arguments[1], view.meta().floor());
+    if (arguments != null && method.getName().startsWith("scan")) {
+      int last = arguments.length - 1;
+      arguments[last] = counting(arguments[last], view.meta().floor());
     }
     try {
       Object result = method.invoke(view, arguments);

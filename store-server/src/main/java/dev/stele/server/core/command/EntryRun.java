@@ -46,7 +46,9 @@ public final class EntryRun {
     loadedBytes = from.loadedBytes();
     // An entry that stopped is not metered, even if its first part raised the level.
     isMetered = decided == 0 && base.meta().featureLevel() >= FeatureLevels.METERED_WORK;
-    view = new OverlayView(new MeteredView(base, meter, isMetered));
+    boolean chargesTombstones =
+        isMetered && base.meta().featureLevel() < FeatureLevels.FREE_TOMBSTONES;
+    view = new OverlayView(new MeteredView(base, meter, chargesTombstones));
     if (decided == 0) {
       view.setMeta(advanced(base.meta(), stamp));
     }

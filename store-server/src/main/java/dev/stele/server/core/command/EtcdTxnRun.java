@@ -106,7 +106,7 @@ final class EtcdTxnRun {
     if (range.isSingle()) {
       before.row(Key.trusted(range.from())).ifPresent(comparison::visit);
     } else {
-      before.scan(range, comparison);
+      before.scanFacts(range, comparison);
     }
     return comparison.holds;
   }

@@ -31,6 +31,11 @@ public sealed interface Change {
       return new Put(fact, standing.isPresent() ? standing.get().modified() : Position.NONE);
     }
 
+    /** Whether the key had no fact before. */
+    public boolean creates() {
+      return fact.version() == 1;
+    }
+
     @Override
     public Key key() {
       return fact.key();

@@ -82,5 +82,8 @@ public final class FeatureLevels {
    */
   public static final int RELAYS = 5;
 
+  /** Deleted keys that a command passes over do not count against {@link Limits#ENTRY_ROWS}. */
+  public static final int FREE_TOMBSTONES = 6;
+
   private FeatureLevels() {}
 }

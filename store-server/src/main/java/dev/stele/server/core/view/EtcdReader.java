@@ -58,6 +58,7 @@ public final class EtcdReader {
   public void heads(KeyRange range, Predicate<EtcdHead> visitor) {
     view.scanHeads(
         range,
+        position.revision() - 1,
         head -> {
           if (isBefore(head.modified())) {
             return head.isTombstone() || visitor.test(head);
@@ -67,21 +68,28 @@ public final class EtcdReader {
         });
   }
 
-  /** The number of keys in {@code range}, at the cost of {@link #heads}. */
+  /**
+   * The number of keys in {@code range}. It reads only those that changed since, and a few more.
+   */
   public long count(KeyRange range) {
-    long[] count = {0};
-    heads(
-        range,
-        head -> {
-          count[0]++;
-          return true;
-        });
-    return count[0];
+    long[] visited = {0};
+    long skipped =
+        view.countHeads(
+            range, position.revision() - 1, head -> visited[0] += existed(head) ? 1 : 0);
+    return skipped + visited[0];
+  }
+
+  private boolean existed(EtcdHead head) {
+    if (isBefore(head.modified())) {
+      return !head.isTombstone();
+    }
+    return (!head.isTombstone() && head.createRevision() < position.revision())
+        || past(head.modified()).isPresent();
   }
 
   /** Like {@link #heads}, with bodies. */
   public void facts(KeyRange range, Predicate<Fact> visitor) {
-    view.scan(range, row -> resolve(row).map(visitor::test).orElse(true));
+    view.scan(range, position.revision() - 1, row -> resolve(row).map(visitor::test).orElse(true));
   }
 
   /** The fact of one key, for instance of a head. */
@@ -99,10 +107,7 @@ public final class EtcdReader {
 
   /** Walks back from a key's latest change to the first one at or after the position. */
   private Optional<Fact> past(Position latest) {
-    Change change = history.required(latest);
-    while (!isBefore(change.previous())) {
-      change = history.required(change.previous());
-    }
+    Change change = history.firstChange(latest, position);
     if (change.previous().equals(Position.NONE) && position.revision() <= view.meta().floor()) {
       change = firstBelowFloor(change.key()).orElse(change);
     }

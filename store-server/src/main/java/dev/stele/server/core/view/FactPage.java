@@ -49,6 +49,7 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
     scan(
         view,
         range,
+        Long.MAX_VALUE,
         row ->
             (!(row instanceof Fact fact) || mayLook.test(fact.sizeBytes()))
                 && collector.visit(row));
@@ -57,7 +58,7 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
 
   /** Reads a page of this size, with bodies. */
   public static FactPage read(View view, KeyRange range, Size size) {
-    return read(view, range, size, false, FactPage::standing);
+    return read(view, range, Long.MAX_VALUE, size, false, FactPage::standing);
   }
 
   private static Optional<Fact> standing(Row row) {
@@ -70,13 +71,13 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
    */
   public static FactPage readAt(
       View view, History history, long revision, KeyRange range, int limit, boolean keysOnly) {
-    return read(view, range, Size.of(limit), keysOnly, past(view, history, revision));
+    return read(view, range, revision, Size.of(limit), keysOnly, past(view, history, revision));
   }
 
   /** Reads a page of this size of the facts as they were at {@code revision}, with bodies. */
   public static FactPage readAt(
       View view, History history, long revision, KeyRange range, Size size) {
-    return read(view, range, size, false, past(view, history, revision));
+    return read(view, range, revision, size, false, past(view, history, revision));
   }
 
   private static Resolve past(View view, History history, long revision) {
@@ -85,9 +86,9 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
   }
 
   private static FactPage read(
-      View view, KeyRange range, Size size, boolean keysOnly, Resolve resolve) {
+      View view, KeyRange range, long revision, Size size, boolean keysOnly, Resolve resolve) {
     Collector collector = new Collector(size, keysOnly, resolve);
-    scan(view, range, collector);
+    scan(view, range, revision, collector);
     return collector.page();
   }
 
@@ -95,24 +96,28 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
    * Passes the rows of {@code range} to {@code visitor}, until it returns false. Permission facts
    * are included only if the range is inside their kind. So a caller that reads every key needs no
    * permission to read them.
+   *
+   * @param revision tombstones through it may be left out
    */
-  static void scan(View view, KeyRange range, View.RowVisitor visitor) {
+  static void scan(View view, KeyRange range, long revision, View.RowVisitor visitor) {
     Bytes first = Permissions.KEYS.from();
     Bytes end = Permissions.KEYS.to().orElseThrow();
     boolean isApart =
         range.from().compareTo(end) >= 0
             || range.to().filter(to -> to.compareTo(first) <= 0).isPresent();
     if (view.meta().authRevision() == 0 || isApart || Permissions.isInside(range)) {
-      view.scan(range, visitor);
+      view.scan(range, revision, visitor);
       return;
     }
     boolean[] goesOn = {true};
     if (range.from().compareTo(first) < 0) {
       view.scan(
-          new KeyRange(range.from(), Optional.of(first)), row -> goesOn[0] = visitor.visit(row));
+          new KeyRange(range.from(), Optional.of(first)),
+          revision,
+          row -> goesOn[0] = visitor.visit(row));
     }
     if (goesOn[0] && range.to().filter(to -> to.compareTo(end) <= 0).isEmpty()) {
-      view.scan(new KeyRange(end, range.to()), visitor);
+      view.scan(new KeyRange(end, range.to()), revision, visitor);
     }
   }
 

@@ -72,6 +72,7 @@ public record FoldedPage(List<Fact> facts, List<Bytes> prefixes, Optional<Key> c
       FactPage.scan(
           view,
           rest,
+          revision,
           row -> PastFact.at(row, history, revision, floor).map(page::add).orElse(true));
     }
     return new FoldedPage(

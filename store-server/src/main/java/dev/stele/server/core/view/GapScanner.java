@@ -40,7 +40,7 @@ final class GapScanner {
 
   void scan(KeyRange range, RowVisitor visitor) {
     if (range.isSingle()) {
-      view.scan(range, row -> row.compacted(hiddenThrough) || visitor.visit(row));
+      view.scan(range, hiddenThrough, row -> row.compacted(hiddenThrough) || visitor.visit(row));
       return;
     }
     Bytes end = range.to().orElse(END);
@@ -89,7 +89,7 @@ final class GapScanner {
 
     /** Returns whether the visitor wants more. */
     boolean scanTo(Bytes to) {
-      view.scan(new KeyRange(from, Optional.of(to)), this);
+      view.scan(new KeyRange(from, Optional.of(to)), hiddenThrough, this);
       if (wantsMore) {
         remember(gapStart(), to);
       }

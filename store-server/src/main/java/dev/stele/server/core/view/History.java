@@ -43,6 +43,31 @@ public interface History {
         : Optional.of(required(change.previous()).row());
   }
 
+  /**
+   * A change of {@code key} at or after {@code from}, usually among the first few. Empty if the
+   * store knows none without walking the key's changes.
+   */
+  default Optional<Change> changeNear(Key key, Position from) {
+    return Optional.empty();
+  }
+
+  /**
+   * Walks back to a key's first change at or after {@code from}, or to one without a previous
+   * change.
+   *
+   * @param latest the position of the key's last change; not before {@code from}
+   */
+  default Change firstChange(Position latest, Position from) {
+    Change change = required(latest);
+    if (change.previous().compareTo(from) >= 0) {
+      change = changeNear(change.key(), from).orElse(change);
+    }
+    while (change.previous().compareTo(from) >= 0) {
+      change = required(change.previous());
+    }
+    return change;
+  }
+
   /** Receives changes in order. */
   @FunctionalInterface
   interface ChangeVisitor {

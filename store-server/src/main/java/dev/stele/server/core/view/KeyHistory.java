@@ -64,8 +64,7 @@ public record KeyHistory(List<Change> changes, boolean more) {
 
   /**
    * Walks the changes of a key, newest first, starting from its row: each change links to the
-   * previous one. This costs one read per change, and avoids an index that every write would have
-   * to maintain.
+   * previous one.
    *
    * <p>The walk ends with the fact that existed at the floor. So it ends in the same place whether
    * or not a replica has deleted the history below the floor. Only the fact itself is known there,
@@ -84,11 +83,10 @@ public record KeyHistory(List<Change> changes, boolean more) {
       if (row.modified().revision() <= floor) {
         return standing(row);
       }
-      Optional<Change> change = Optional.of(history.required(row.modified()));
-      while (change.isPresent() && change.get().at().revision() > revision) {
-        change = before(change.get(), history, floor);
+      if (row.modified().revision() <= revision) {
+        return Optional.of(history.required(row.modified()));
       }
-      return change;
+      return before(history.firstChange(row.modified(), Position.behind(revision)), history, floor);
     }
 
     /** The change before {@code change}, which this class found. Empty at the end. */

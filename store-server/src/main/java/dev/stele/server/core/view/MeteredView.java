@@ -32,8 +32,7 @@ public final class MeteredView implements View {
   private final GapScanner scanner;
 
   /**
-   * @param chargesTombstones false under rules that have no limit on rows. Scans then hide all
-   *     tombstones, which no command needs
+   * @param chargesTombstones if false, scans hide all tombstones, which no command needs
    */
   public MeteredView(View store, WorkMeter meter, boolean chargesTombstones) {
     this.store = store;

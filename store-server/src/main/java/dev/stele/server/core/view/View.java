@@ -39,7 +39,7 @@ public interface View {
   default Permissions permissions() {
     Permissions[] all = {Permissions.NONE};
     if (meta().authRevision() > 0) {
-      scan(
+      scanFacts(
           Permissions.KEYS,
           row -> {
             all[0] = all[0].after(row);
@@ -81,11 +81,41 @@ public interface View {
   void scan(KeyRange range, RowVisitor visitor);
 
   /**
-   * Like {@link #scan}, without bodies, for a range within {@code EtcdKeys.ALL}. This default reads
-   * the rows; implementations that keep an index read that.
+   * Like {@link #scan(KeyRange, RowVisitor)}, but may leave out tombstones through {@code
+   * revision}. A store does so to skip long runs of them.
    */
-  default void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
-    scan(range, row -> visitor.test(EtcdHead.of(row)));
+  default void scan(KeyRange range, long revision, RowVisitor visitor) {
+    scan(range, visitor);
+  }
+
+  /** For a visitor that ignores tombstones. It may still receive some. */
+  default void scanFacts(KeyRange range, RowVisitor visitor) {
+    scan(range, Long.MAX_VALUE, visitor);
+  }
+
+  /**
+   * Like {@link #scan(KeyRange, long, RowVisitor)}, without bodies, for a range within {@code
+   * EtcdKeys.ALL}. This default reads the rows; implementations that keep an index read that.
+   */
+  default void scanHeads(KeyRange range, long revision, Predicate<EtcdHead> visitor) {
+    scan(range, revision, row -> visitor.test(EtcdHead.of(row)));
+  }
+
+  /**
+   * Like {@link #scanHeads}, but may also leave out facts that have not changed since {@code
+   * revision}.
+   *
+   * @return the number of facts that it left out
+   */
+  default long countHeads(KeyRange range, long revision, Consumer<EtcdHead> visitor) {
+    scanHeads(
+        range,
+        revision,
+        head -> {
+          visitor.accept(head);
+          return true;
+        });
+    return 0;
   }
 
   /** The client session {@code id}, if the store remembers it. */

@@ -17,7 +17,7 @@ public enum ColumnFamily {
   LEASES("leases"),
   /**
    * Keys only: a lease's name and the key of a fact that is bound to it. Also holds the heads of
-   * etcd keys: see {@code HeadCodec}.
+   * etcd keys ({@code HeadCodec}) and the {@code VersionIndex}.
    */
   BINDINGS("bindings"),
   /**

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.AbstractNativeReference;
@@ -67,6 +68,7 @@ public final class RocksDatabase implements AutoCloseable {
   private final WriteOptions writeOptions;
   private final FlushOptions flushOptions;
   private final RocksDB rocks;
+  private final LongAdder rowsRead = new LongAdder();
 
   private RocksDatabase(Path directory, StorageSettings settings) throws RocksDBException {
     this.directory = directory;
@@ -155,7 +157,22 @@ public final class RocksDatabase implements AutoCloseable {
     throw new IllegalArgumentException("no column family has the id " + id);
   }
 
+  /** The rows that lookups and scans have read or passed over since the database was opened. */
+  public long rowsRead() {
+    return rowsRead.sum();
+  }
+
+  public void countRowsRead(long rows) {
+    rowsRead.add(rows);
+  }
+
+  /** A counter of the deleted rows that this thread's iterators have passed over. */
+  public long deletesSkipped() {
+    return rocks.getPerfContext().getInternalDeleteSkippedCount();
+  }
+
   public byte @Nullable [] get(ColumnFamily family, ReadOptions options, byte[] key) {
+    rowsRead.increment();
     try {
       return rocks.get(handle(family), options, key);
     } catch (RocksDBException e) {
