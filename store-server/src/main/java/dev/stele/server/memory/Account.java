@@ -44,6 +44,11 @@ public final class Account implements AutoCloseable {
     priority = granted;
   }
 
+  /** An authenticated identity, or else the connection. */
+  public String caller() {
+    return caller;
+  }
+
   public Priority priority() {
     return priority;
   }

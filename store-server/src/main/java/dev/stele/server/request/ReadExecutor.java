@@ -2,20 +2,8 @@
 package dev.stele.server.request;
 
 import dev.stele.server.common.RetryDelay;
-import dev.stele.server.core.auth.Permissions;
-import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.SessionId;
-import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Change;
-import dev.stele.server.core.model.EtcdHead;
-import dev.stele.server.core.model.Key;
-import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.Stage;
 import dev.stele.server.port.StateStore;
@@ -24,14 +12,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves reads. A read waits until the read index admits it, and then reads one snapshot on a
@@ -42,16 +28,14 @@ public final class ReadExecutor {
 
   static final Failure STOPPING = Failure.of(Reason.NO_QUORUM, "this node is stopping");
 
-  /**
-   * A page read that takes longer restarts on {@link #longReaders}, queued behind other slow reads.
-   */
-  private static final Duration PAGE_TURN = Duration.ofMillis(250);
+  /** A page read that takes longer while others wait restarts on {@link #longReaders}. */
+  private static final Duration PAGE_TURN = Duration.ofMillis(20);
 
   private final ServerContext context;
 
   private final Executor readers;
-  private final Executor pageReaders;
-  private final Executor longReaders;
+  private final ScanExecutor pageReaders;
+  private final ScanExecutor longReaders;
 
   private final Counter cancelled;
   private final CallRights rights;
@@ -68,8 +52,8 @@ public final class ReadExecutor {
     this.context = context;
 
     this.readers = readers;
-    this.pageReaders = pageReaders;
-    this.longReaders = longReaders;
+    this.pageReaders = new ScanExecutor(pageReaders, context.ticker());
+    this.longReaders = new ScanExecutor(longReaders, context.ticker());
 
     cancelled =
         Counter.builder("stele.rejected")
@@ -127,7 +111,7 @@ public final class ReadExecutor {
   /** Like {@link #read}, for a response that completes after the read itself. */
   public <R> CompletableFuture<CallResult<R>> begin(
       Call call, ReadConsistency consistency, SnapshotStep<R> step) {
-    return begin(call, consistency, step, readers);
+    return begin(call, consistency, step, null);
   }
 
   /** Like {@link #readPage}, for a response that completes after the read itself. */
@@ -137,7 +121,10 @@ public final class ReadExecutor {
   }
 
   private <R> CompletableFuture<CallResult<R>> begin(
-      Call call, ReadConsistency consistency, SnapshotStep<R> step, Executor threads) {
+      Call call,
+      ReadConsistency consistency,
+      SnapshotStep<R> step,
+      @Nullable ScanExecutor threads) {
 
     CompletableFuture<CallResult<R>> answer = new CompletableFuture<>();
     call.stages().enter(Stage.CONFIRM);
@@ -180,10 +167,17 @@ public final class ReadExecutor {
       SnapshotStep<R> step,
       CompletableFuture<CallResult<R>> answer) {}
 
-  private void execute(SingleRead<?> read, Executor threads) {
+  /**
+   * @param threads null for a small read
+   */
+  private void execute(SingleRead<?> read, @Nullable ScanExecutor threads) {
     read.call().stages().enter(Stage.THREAD);
     try {
-      threads.execute(() -> serve(read, threads));
+      if (threads == null) {
+        readers.execute(() -> serve(read, false));
+      } else {
+        threads.execute(read.call().memory().caller(), () -> serve(read, threads == pageReaders));
+      }
     } catch (RejectedExecutionException e) {
       read.answer().complete(new CallResult.Failed<>(STOPPING));
     }
@@ -200,7 +194,7 @@ public final class ReadExecutor {
 
   // Any exception goes to the listener, which distinguishes store faults from other errors.
   @SuppressWarnings("CatchingUnchecked")
-  private <R> void serve(SingleRead<R> read, Executor threads) {
+  private <R> void serve(SingleRead<R> read, boolean hasTurn) {
     Call call = read.call();
     CompletableFuture<CallResult<R>> answer = read.answer();
     if (!isInTime(call)) {
@@ -214,7 +208,7 @@ public final class ReadExecutor {
     Runnable check =
         () -> {
           requireInTime(call);
-          if (threads == pageReaders && context.ticker().nanos() - turnEndNanos > 0) {
+          if (hasTurn && context.ticker().nanos() - turnEndNanos > 0 && pageReaders.hasWaiting()) {
             throw new TurnOverException();
           }
         };
@@ -331,174 +325,6 @@ public final class ReadExecutor {
       } catch (RuntimeException | Error e) {
         completeExceptionally(e);
       }
-    }
-  }
-
-  /**
-   * A snapshot that checks every few rows whether the read should continue. A request does not
-   * reveal how many rows its read has to skip, for instance deleted ones.
-   */
-  static final class CancellableSnapshot implements StateStore.Snapshot {
-    /** Rows between two checks: some milliseconds if each row comes from the disk. */
-    static final int ROWS_PER_CHECK = 64;
-
-    private final StateStore.Snapshot snapshot;
-    private final Runnable check;
-    private int rows;
-
-    /**
-     * @param check throws if the read should end
-     */
-    CancellableSnapshot(StateStore.Snapshot snapshot, Runnable check) {
-      this.snapshot = snapshot;
-      this.check = check;
-    }
-
-    private void count() {
-      rows++;
-      if (rows % ROWS_PER_CHECK == 0) {
-        check.run();
-      }
-    }
-
-    @Override
-    public Optional<Row> row(Key key) {
-      count();
-      return snapshot.row(key);
-    }
-
-    @Override
-    public void scan(KeyRange range, RowVisitor visitor) {
-      scan(range, 0, visitor);
-    }
-
-    @Override
-    public void scan(KeyRange range, long revision, RowVisitor visitor) {
-      snapshot.scan(
-          range,
-          revision,
-          row -> {
-            count();
-            return visitor.visit(row);
-          });
-    }
-
-    @Override
-    public long countHeads(KeyRange range, long revision, Consumer<EtcdHead> visitor) {
-      return snapshot.countHeads(
-          range,
-          revision,
-          head -> {
-            count();
-            visitor.accept(head);
-          });
-    }
-
-    @Override
-    public Optional<Change> changeNear(Key key, Position from) {
-      count();
-      return snapshot.changeNear(key, from);
-    }
-
-    @Override
-    public void scanHeads(KeyRange range, long revision, Predicate<EtcdHead> visitor) {
-      snapshot.scanHeads(
-          range,
-          revision,
-          head -> {
-            count();
-            return visitor.test(head);
-          });
-    }
-
-    @Override
-    public Optional<Change> change(Position position) {
-      count();
-      return snapshot.change(position);
-    }
-
-    @Override
-    public Optional<Row> before(Change change) {
-      count();
-      return snapshot.before(change);
-    }
-
-    @Override
-    public void scanChanges(Position from, ChangeVisitor visitor) {
-      snapshot.scanChanges(
-          from,
-          new ChangeVisitor() {
-            @Override
-            public Step preview(Position at, Key key) {
-              count();
-              return visitor.preview(at, key);
-            }
-
-            @Override
-            public boolean visit(Change change) {
-              return visitor.visit(change);
-            }
-          });
-    }
-
-    @Override
-    public StoreMeta meta() {
-      return snapshot.meta();
-    }
-
-    @Override
-    public Permissions permissions() {
-      return snapshot.permissions();
-    }
-
-    @Override
-    public Optional<Session> session(SessionId id) {
-      return snapshot.session(id);
-    }
-
-    @Override
-    public Bytes reply(SessionId id, long sequence) {
-      return snapshot.reply(id, sequence);
-    }
-
-    @Override
-    public LeaseState leaseState(String name) {
-      return snapshot.leaseState(name);
-    }
-
-    @Override
-    public void scanBound(String name, Consumer<Key> visitor) {
-      snapshot.scanBound(
-          name,
-          key -> {
-            count();
-            visitor.accept(key);
-          });
-    }
-
-    @Override
-    public LogPosition applied() {
-      return snapshot.applied();
-    }
-
-    @Override
-    public long reclaimed() {
-      return snapshot.reclaimed();
-    }
-
-    @Override
-    public void scanSessions(Optional<SessionId> after, Predicate<Session> visitor) {
-      snapshot.scanSessions(
-          after,
-          session -> {
-            count();
-            return visitor.test(session);
-          });
-    }
-
-    @Override
-    public void close() {
-      snapshot.close();
     }
   }
 

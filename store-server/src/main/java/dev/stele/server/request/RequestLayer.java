@@ -4,7 +4,6 @@ package dev.stele.server.request;
 import dev.stele.server.admission.DiskSpaceGuard;
 import dev.stele.server.admission.MemberReports;
 import dev.stele.server.admission.WriteAdmission;
-import dev.stele.server.common.LowPriorityExecutor;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.memory.MemoryMonitor;
@@ -34,8 +33,8 @@ public final class RequestLayer implements AutoCloseable {
 
   private final ServerContext context;
   private final ThreadPoolExecutor readers;
-  private final ThreadPoolExecutor pageReaders = new LowPriorityExecutor("stele-page-reader");
-  private final ThreadPoolExecutor longReaders = new LowPriorityExecutor("stele-long-reader");
+  private final ThreadPoolExecutor pageReaders;
+  private final ThreadPoolExecutor longReaders = pool("stele-long-reader-", 1);
   private final ThreadPoolExecutor checker = pool("stele-checker-", 1);
   private final ScheduledThreadPoolExecutor timer =
       new ScheduledThreadPoolExecutor(1, daemons("stele-leader-retry-"));
@@ -67,6 +66,8 @@ public final class RequestLayer implements AutoCloseable {
     this.context = context;
     this.support = support;
     readers = pool("stele-reader-", readerThreads);
+    // Scans leave the other CPUs to writes and small reads.
+    pageReaders = pool("stele-page-reader-", Math.max(1, readerThreads / 2));
     memory = new MemoryBudget(heap, context.ticker());
     monitor = new MemoryMonitor(memory, context.ticker(), context.meters());
     disks = new DiskSpaceGuard(context.selfId(), context.alarms(), context.ticker());

@@ -13,7 +13,6 @@ import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.FactPage;
 import dev.stele.server.core.view.KeyHistory;
 import dev.stele.server.port.StateStore.Snapshot;
-import dev.stele.server.request.ReadExecutor.CancellableSnapshot;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.storage.VisitCounter;

@@ -25,7 +25,6 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.ReadIndex;
-import dev.stele.server.request.ReadExecutor.CancellableSnapshot;
 import dev.stele.server.request.ServerContext.CheckpointSetup;
 import dev.stele.server.storage.MapStateStore;
 import dev.stele.server.watch.WatcherRegistry;
@@ -120,25 +119,56 @@ final class RoutingTest {
   }
 
   @Test
-  void slowPageReadMovesToSeparateExecutor() {
+  void slowPageReadMovesToSeparateExecutorOnlyIfAnotherWaits() {
+    List<Runnable> onPages = new ArrayList<>();
     List<Runnable> onWalks = new ArrayList<>();
-    ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, onWalks::add);
-    CompletableFuture<CallResult<GetResponse>> page =
-        router.readPage(
-            call(0),
-            new ReadConsistency.Local(),
-            snapshot -> {
-              for (int row = 0; row < CancellableSnapshot.ROWS_PER_CHECK; row++) {
-                nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(5));
-                assertThat(snapshot.row(Key.of("desired/a"))).isEmpty();
-              }
-              return GetResponse.getDefaultInstance();
-            });
-    assertThat(page).isNotDone();
+    ReadExecutor router = new ReadExecutor(context, Runnable::run, onPages::add, onWalks::add);
+    CompletableFuture<CallResult<GetResponse>> first = slowPage(router);
+    CompletableFuture<CallResult<GetResponse>> last = slowPage(router);
+
+    onPages.forEach(Runnable::run);
+    assertThat(first).isNotDone();
+    assertThat(last.join()).isInstanceOf(CallResult.Given.class);
 
     onWalks.remove(0).run();
-    assertThat(page.join()).isInstanceOf(CallResult.Given.class);
+    assertThat(first.join()).isInstanceOf(CallResult.Given.class);
     assertThat(onWalks).isEmpty();
+  }
+
+  private CompletableFuture<CallResult<GetResponse>> slowPage(ReadExecutor router) {
+    return router.readPage(
+        call(0),
+        new ReadConsistency.Local(),
+        snapshot -> {
+          for (int row = 0; row < CancellableSnapshot.ROWS_PER_CHECK; row++) {
+            nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(1));
+            assertThat(snapshot.row(Key.of("desired/a"))).isEmpty();
+          }
+          return GetResponse.getDefaultInstance();
+        });
+  }
+
+  @Test
+  void oneCallersScansDoNotDelayAnothersSmallRanges() {
+    List<Runnable> threads = new ArrayList<>();
+    List<String> served = new ArrayList<>();
+    ScanExecutor scans = new ScanExecutor(threads::add, nanos::get);
+    for (String caller : List.of("heavy", "light")) {
+      long costNanos = TimeUnit.MICROSECONDS.toNanos(caller.equals("heavy") ? 20_000 : 50);
+      for (int i = 0; i < 100; i++) {
+        scans.execute(
+            caller,
+            () -> {
+              nanos.addAndGet(costNanos);
+              served.add(caller);
+            });
+      }
+    }
+
+    threads.forEach(Runnable::run);
+
+    assertThat(served).hasSize(200);
+    assertThat(served.lastIndexOf("light")).isEqualTo(100);
   }
 
   @Test

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.etcd;
 
-import com.google.protobuf.CodedOutputStream;
-import dev.stele.proto.etcd.KeyValue;
+import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Fact;
@@ -12,7 +11,6 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.view.EtcdReader;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.transport.call.ChunkedResponse;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -76,8 +74,7 @@ final class KeyChunk implements Encoding.Part {
   @Override
   public Bytes read(StateStore.Snapshot snapshot) {
     EtcdReader reader = reader(snapshot, shape.position());
-    byte[] bytes = new byte[sizeBytes];
-    CodedOutputStream out = CodedOutputStream.newInstance(bytes);
+    BinaryWriter out = new BinaryWriter(sizeBytes);
     if (!shape.isScan()) {
       keys.forEach(key -> write(out, reader.fact(key).orElseThrow()));
     } else if (shape.withValues() && shape.filter().isEmpty()) {
@@ -85,8 +82,10 @@ final class KeyChunk implements Encoding.Part {
     } else {
       reader.heads(range(), head -> write(out, reader, head));
     }
-    out.checkNoSpaceLeft();
-    return Bytes.wrap(bytes);
+    if (out.length() != sizeBytes) {
+      throw new IllegalStateException("the keys before " + shape.position() + " have changed");
+    }
+    return Bytes.wrap(out.finish());
   }
 
   private KeyRange range() {
@@ -94,28 +93,23 @@ final class KeyChunk implements Encoding.Part {
     return new KeyRange(keys.get(0).bytes(), Optional.of(last.bytes().next()));
   }
 
-  private boolean write(CodedOutputStream out, EtcdReader reader, EtcdHead head) {
+  private boolean write(BinaryWriter out, EtcdReader reader, EtcdHead head) {
     if (shape.filter().isPresent() && !shape.filter().get().test(head)) {
       return true;
     }
     return shape.withValues()
         ? write(out, reader.fact(head.key()).orElseThrow())
-        : write(out, KeyValues.of(head, Bytes.EMPTY));
+        : write(out, head, Bytes.EMPTY);
   }
 
-  private boolean write(CodedOutputStream out, Fact fact) {
-    return write(
-        out, KeyValues.of(EtcdHead.of(fact), shape.withValues() ? fact.body() : Bytes.EMPTY));
+  private boolean write(BinaryWriter out, Fact fact) {
+    return write(out, EtcdHead.of(fact), shape.withValues() ? fact.body() : Bytes.EMPTY);
   }
 
   /** Returns whether more keys follow. */
-  private boolean write(CodedOutputStream out, KeyValue element) {
-    try {
-      out.writeMessage(shape.field(), element);
-    } catch (IOException e) {
-      throw new IllegalStateException("the keys before " + shape.position() + " have changed", e);
-    }
-    return out.spaceLeft() > 0;
+  private boolean write(BinaryWriter out, EtcdHead head, Bytes value) {
+    KeyValues.write(shape.field(), head, value, out);
+    return out.length() < sizeBytes;
   }
 
   /** Divides the keys of a field into chunks. */

@@ -5,6 +5,7 @@ import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.RangeRequest.SortOrder;
 import dev.stele.proto.etcd.RangeRequest.SortTarget;
 import dev.stele.proto.etcd.RangeResponse;
+import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Fact;
@@ -138,8 +139,12 @@ final class KeySelection {
 
   private List<Encoding.Part> ready(int field, Fact fact) {
     Bytes value = request.getKeysOnly() ? Bytes.EMPTY : fact.body();
-    return List.of(
-        new Encoding.Literal(Encoding.field(field, KeyValues.of(EtcdHead.of(fact), value))));
+    EtcdHead head = EtcdHead.of(fact);
+    BinaryWriter out =
+        new BinaryWriter(
+            Encoding.fieldBytes(field, KeyValues.sizeBytes(head, !request.getKeysOnly())));
+    KeyValues.write(field, head, value, out);
+    return List.of(new Encoding.Literal(Bytes.wrap(out.finish())));
   }
 
   /**

@@ -3,7 +3,9 @@ package dev.stele.server.api.etcd;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import com.google.protobuf.WireFormat;
 import dev.stele.proto.etcd.KeyValue;
+import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.EtcdKeys;
@@ -31,10 +33,54 @@ public final class KeyValues {
 
   /** The encoded size of the message for {@code head}, without reading its value. */
   static int sizeBytes(EtcdHead head, boolean withValue) {
-    int size = of(head, Bytes.EMPTY).getSerializedSize();
+    int size =
+        Encoding.fieldBytes(KeyValue.KEY_FIELD_NUMBER, EtcdKeys.decodedLength(head.key()))
+            + numberBytes(head.createRevision())
+            + numberBytes(head.modRevision())
+            + numberBytes(head.version())
+            + numberBytes(head.lease());
     return withValue && head.bodyLength() > 0
         ? size + Encoding.fieldBytes(KeyValue.VALUE_FIELD_NUMBER, head.bodyLength())
         : size;
+  }
+
+  private static int numberBytes(long number) {
+    return number == 0 ? 0 : 1 + BinaryWriter.varintBytes(number);
+  }
+
+  /**
+   * Encodes the message for {@code head} as a field. Building each message costs a list more than
+   * reading its keys.
+   *
+   * @param value the key's value, or empty to leave it out
+   */
+  static void write(int field, EtcdHead head, Bytes value, BinaryWriter out) {
+    out.putVarint(tag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED));
+    out.putVarint(sizeBytes(head, value.length() > 0));
+    writeBytes(KeyValue.KEY_FIELD_NUMBER, EtcdKeys.decode(head.key()), out);
+    writeNumber(KeyValue.CREATE_REVISION_FIELD_NUMBER, head.createRevision(), out);
+    writeNumber(KeyValue.MOD_REVISION_FIELD_NUMBER, head.modRevision(), out);
+    writeNumber(KeyValue.VERSION_FIELD_NUMBER, head.version(), out);
+    writeBytes(KeyValue.VALUE_FIELD_NUMBER, value, out);
+    writeNumber(KeyValue.LEASE_FIELD_NUMBER, head.lease(), out);
+  }
+
+  private static void writeBytes(int field, Bytes bytes, BinaryWriter out) {
+    if (bytes.length() > 0) {
+      out.putByte(tag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED));
+      out.putSized(bytes.unsafeArray());
+    }
+  }
+
+  private static void writeNumber(int field, long number, BinaryWriter out) {
+    if (number != 0) {
+      out.putByte(tag(field, WireFormat.WIRETYPE_VARINT));
+      out.putVarint(number);
+    }
+  }
+
+  private static int tag(int field, int wireType) {
+    return (field << 3) | wireType;
   }
 
   /** Shares the array. */

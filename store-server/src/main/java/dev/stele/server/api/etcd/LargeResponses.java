@@ -142,7 +142,7 @@ final class LargeResponses {
       long deadlineNanos = context.ticker().nanos() + CallLimits.REPLY_TIME.toNanos();
       Call piece = new Call(call.source(), call.request(), deadlineNanos, context.ticker());
       return reads
-          .read(
+          .readPage(
               piece,
               new ReadConsistency.Local(),
               snapshot -> parts.stream().map(part -> part.read(snapshot)).toList())

@@ -89,6 +89,17 @@ public final class EtcdKeys {
         .orElseThrow(() -> new IllegalArgumentException(key + " does not encode an etcd key"));
   }
 
+  /** The length of what {@link #decode} returns for {@code key}, which is canonical. */
+  public static int decodedLength(Key key) {
+    byte[] in = key.bytes().unsafeArray();
+    int length = 0;
+    for (int at = PREFIX.length(); at < in.length; length++) {
+      int first = in[at];
+      at += first == LOW || first == HIGH ? 3 : (first == '/' ? 2 : 1);
+    }
+    return length;
+  }
+
   /** Whether {@link #encode} returns {@code key} for some non-empty etcd key. */
   public static boolean isCanonical(Key key) {
     return tryDecode(key).isPresent();
