@@ -5,6 +5,7 @@ import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.StoredReply;
+import dev.stele.server.core.model.BinaryReader;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
@@ -44,6 +45,9 @@ import org.rocksdb.Slice;
  * snapshot exists.
  */
 final class RocksView {
+  /** The initial size of the buffers of a scan. */
+  private static final int BUFFER_BYTES = 128;
+
   private final RocksDatabase database;
   private final ReadOptions options;
   private final Facts facts = new Facts();
@@ -55,8 +59,7 @@ final class RocksView {
   }
 
   Optional<Row> row(Key key) {
-    byte[] value = database.get(ColumnFamily.FACTS, options, key.bytes().unsafeArray());
-    return value == null ? Optional.empty() : Optional.of(decode(key, value));
+    return facts.get(key);
   }
 
   Optional<Session> session(SessionId id) {
@@ -271,14 +274,24 @@ final class RocksView {
   /** The rows of one family, by the keys of their facts. */
   private abstract class Rows<T> implements SegmentScan.Table<T> {
     private final ColumnFamily family;
+    private final int prefixBytes;
 
-    Rows(ColumnFamily family) {
+    Rows(ColumnFamily family, int prefixBytes) {
       this.family = family;
+      this.prefixBytes = prefixBytes;
     }
 
     abstract byte[] rowKey(Bytes key);
 
-    abstract T read(byte[] rowKey, byte[] value);
+    abstract T decode(Key key, BinaryReader value) throws MalformedException;
+
+    private T read(Key key, BinaryReader value) {
+      try {
+        return decode(key, value);
+      } catch (MalformedException e) {
+        throw damaged(family, key, e);
+      }
+    }
 
     @Override
     public void scan(KeyRange range, Predicate<T> visitor) {
@@ -290,9 +303,17 @@ final class RocksView {
           ReadOptions bounded =
               end == null ? null : new ReadOptions(options).setIterateUpperBound(end);
           RocksIterator iterator = database.iterator(family, bounded == null ? options : bounded)) {
+        // Decoding copies what it keeps, and arrays that JNI allocates cost more than the copy.
+        byte[] key = new byte[BUFFER_BYTES];
+        byte[] value = new byte[BUFFER_BYTES];
         for (iterator.seek(rowKey(range.from())); iterator.isValid(); iterator.next()) {
           rows++;
-          if (!visitor.test(read(iterator.key(), iterator.value()))) {
+          int keyBytes = iterator.key(key);
+          key = keyBytes > key.length ? iterator.key() : key;
+          int valueBytes = iterator.value(value);
+          value = valueBytes > value.length ? iterator.value() : value;
+          Bytes name = Bytes.wrap(Arrays.copyOfRange(key, prefixBytes, keyBytes));
+          if (!visitor.test(read(Key.trusted(name), new BinaryReader(value, valueBytes)))) {
             break;
           }
         }
@@ -304,9 +325,8 @@ final class RocksView {
 
     @Override
     public Optional<T> get(Key key) {
-      byte[] rowKey = rowKey(key.bytes());
-      byte[] value = database.get(family, options, rowKey);
-      return value == null ? Optional.empty() : Optional.of(read(rowKey, value));
+      byte[] value = database.get(family, options, rowKey(key.bytes()));
+      return value == null ? Optional.empty() : Optional.of(read(key, new BinaryReader(value)));
     }
 
     @Override
@@ -317,7 +337,7 @@ final class RocksView {
 
   private final class Facts extends Rows<Row> {
     Facts() {
-      super(ColumnFamily.FACTS);
+      super(ColumnFamily.FACTS, 0);
     }
 
     @Override
@@ -326,8 +346,8 @@ final class RocksView {
     }
 
     @Override
-    Row read(byte[] rowKey, byte[] value) {
-      return decode(Key.trusted(Bytes.wrap(rowKey)), value);
+    Row decode(Key key, BinaryReader value) throws MalformedException {
+      return RowCodec.read(key, value);
     }
 
     @Override
@@ -348,7 +368,7 @@ final class RocksView {
 
   private final class Heads extends Rows<EtcdHead> {
     Heads() {
-      super(HeadCodec.FAMILY);
+      super(HeadCodec.FAMILY, HeadCodec.PREFIX_BYTES);
     }
 
     @Override
@@ -357,8 +377,8 @@ final class RocksView {
     }
 
     @Override
-    EtcdHead read(byte[] rowKey, byte[] value) {
-      return decodeHead(rowKey, value);
+    EtcdHead decode(Key key, BinaryReader value) throws MalformedException {
+      return HeadCodec.read(key, value);
     }
 
     @Override
@@ -374,14 +394,6 @@ final class RocksView {
     @Override
     public boolean isTombstone(EtcdHead head) {
       return head.isTombstone();
-    }
-  }
-
-  private EtcdHead decodeHead(byte[] key, byte[] value) {
-    try {
-      return HeadCodec.read(key, value);
-    } catch (MalformedException e) {
-      throw damaged(HeadCodec.FAMILY, HexFormat.of().formatHex(key), e);
     }
   }
 
@@ -421,14 +433,6 @@ final class RocksView {
         visitor.accept(LeaseRows.boundKey(iterator.key(), prefix));
       }
       database.check(ColumnFamily.BINDINGS, iterator);
-    }
-  }
-
-  private Row decode(Key key, byte[] value) {
-    try {
-      return RowCodec.read(key, value);
-    } catch (MalformedException e) {
-      throw damaged(ColumnFamily.FACTS, key, e);
     }
   }
 

@@ -92,7 +92,11 @@ final class KeySelection {
       return List.of();
     }
     if (request.getCountOnly()) {
-      count = reader.count(range);
+      // Only a past count is slow enough to remember: it reads the history of each changed key.
+      count =
+          request.getRevision() > 0
+              ? counts.count(position, range, reader::count)
+              : reader.count(range);
       return List.of();
     }
     boolean isScan =

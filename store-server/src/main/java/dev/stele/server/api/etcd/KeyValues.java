@@ -33,8 +33,12 @@ public final class KeyValues {
 
   /** The encoded size of the message for {@code head}, without reading its value. */
   static int sizeBytes(EtcdHead head, boolean withValue) {
+    return sizeBytes(head, EtcdKeys.decodedLength(head.key()), withValue);
+  }
+
+  private static int sizeBytes(EtcdHead head, int keyBytes, boolean withValue) {
     int size =
-        Encoding.fieldBytes(KeyValue.KEY_FIELD_NUMBER, EtcdKeys.decodedLength(head.key()))
+        Encoding.fieldBytes(KeyValue.KEY_FIELD_NUMBER, keyBytes)
             + numberBytes(head.createRevision())
             + numberBytes(head.modRevision())
             + numberBytes(head.version())
@@ -56,8 +60,9 @@ public final class KeyValues {
    */
   static void write(int field, EtcdHead head, Bytes value, BinaryWriter out) {
     out.putVarint(tag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED));
-    out.putVarint(sizeBytes(head, value.length() > 0));
-    writeBytes(KeyValue.KEY_FIELD_NUMBER, EtcdKeys.decode(head.key()), out);
+    Bytes key = EtcdKeys.decode(head.key());
+    out.putVarint(sizeBytes(head, key.length(), value.length() > 0));
+    writeBytes(KeyValue.KEY_FIELD_NUMBER, key, out);
     writeNumber(KeyValue.CREATE_REVISION_FIELD_NUMBER, head.createRevision(), out);
     writeNumber(KeyValue.MOD_REVISION_FIELD_NUMBER, head.modRevision(), out);
     writeNumber(KeyValue.VERSION_FIELD_NUMBER, head.version(), out);

@@ -9,11 +9,20 @@ public final class BinaryReader {
   private static final int VARINT_MAX_BYTES = 10;
 
   private final byte[] array;
+  private final int end;
   private int at;
 
   /** Reads from the first byte of {@code array} on. */
   public BinaryReader(byte[] array) {
+    this(array, array.length);
+  }
+
+  /**
+   * Reads the first {@code length} bytes of a buffer. Nothing that it returns shares the buffer.
+   */
+  public BinaryReader(byte[] array, int length) {
     this.array = array;
+    end = length;
   }
 
   /** The number of bytes that were read. */
@@ -97,25 +106,21 @@ public final class BinaryReader {
   /** Reads all bytes that are left. */
   public Bytes readRest() {
     int from = at;
-    at = array.length;
+    at = end;
     return Bytes.wrap(Arrays.copyOfRange(array, from, at));
   }
 
   /** Checks that every byte was read. */
   public void requireEnd() throws MalformedException {
-    if (at < array.length) {
-      throw new MalformedException((array.length - at) + " bytes too many");
+    if (at < end) {
+      throw new MalformedException((end - at) + " bytes too many");
     }
   }
 
   private void require(int bytes) throws MalformedException {
-    if (bytes > array.length - at) {
+    if (bytes > end - at) {
       throw new MalformedException(
-          "it ends at byte "
-              + array.length
-              + ", "
-              + (bytes - (array.length - at))
-              + " are missing");
+          "it ends at byte " + end + ", " + (bytes - (end - at)) + " are missing");
     }
   }
 }

@@ -69,7 +69,12 @@ public final class BinaryWriter {
 
   /** The number of bytes that {@link #putVarint} writes for {@code value}. */
   public static int varintBytes(long value) {
-    return (Long.SIZE - Long.numberOfLeadingZeros(value | 1) + 6) / 7;
+    // Most numbers are short, and C1 has no intrinsic for counting zeros.
+    int bytes = 1;
+    for (long rest = value >>> 7; rest != 0; rest >>>= 7) {
+      bytes++;
+    }
+    return bytes;
   }
 
   /** Writes {@code bytes} without their length. */

@@ -84,7 +84,7 @@ public final class EtcdReader {
       return !head.isTombstone();
     }
     return (!head.isTombstone() && head.createRevision() < position.revision())
-        || past(head.modified()).isPresent();
+        || !creates(firstChange(head.modified()));
   }
 
   /** Like {@link #heads}, with bodies. */
@@ -105,13 +105,21 @@ public final class EtcdReader {
     return change.compareTo(position) < 0;
   }
 
-  /** Walks back from a key's latest change to the first one at or after the position. */
   private Optional<Fact> past(Position latest) {
+    Change change = firstChange(latest);
+    return creates(change) ? Optional.empty() : history.before(change).flatMap(EtcdReader::fact);
+  }
+
+  private static boolean creates(Change change) {
+    return change instanceof Change.Put put && put.creates();
+  }
+
+  /** Walks back from a key's latest change to the first one at or after the position. */
+  private Change firstChange(Position latest) {
     Change change = history.firstChange(latest, position);
-    if (change.previous().equals(Position.NONE) && position.revision() <= view.meta().floor()) {
-      change = firstBelowFloor(change.key()).orElse(change);
-    }
-    return history.before(change).flatMap(EtcdReader::fact);
+    return change.previous().equals(Position.NONE) && position.revision() <= view.meta().floor()
+        ? firstBelowFloor(change.key()).orElse(change)
+        : change;
   }
 
   /** A put does not link to a tombstone that the floor has passed, so this searches history. */

@@ -10,7 +10,6 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.storage.rocks.ColumnFamily;
-import java.util.Arrays;
 
 /**
  * Encodes the index of heads: one row for each fact or tombstone of an etcd key, written and
@@ -22,6 +21,9 @@ import java.util.Arrays;
  */
 public final class HeadCodec {
   public static final ColumnFamily FAMILY = ColumnFamily.BINDINGS;
+
+  /** The bytes in the key of a row before the key of its fact. */
+  public static final int PREFIX_BYTES = 1;
 
   private static final int VERSION = 1;
 
@@ -48,12 +50,11 @@ public final class HeadCodec {
     out.putVarint(head.bodyLength());
   }
 
-  public static EtcdHead read(byte[] row, byte[] value) throws MalformedException {
-    BinaryReader in = new BinaryReader(value);
+  public static EtcdHead read(Key key, BinaryReader in) throws MalformedException {
     RowCodec.requireVersion(in, VERSION);
     EtcdHead head =
         new EtcdHead(
-            Key.trusted(Bytes.wrap(Arrays.copyOfRange(row, 1, row.length))),
+            key,
             RowCodec.readPosition(in),
             in.readVarint(),
             in.readVarint(),

@@ -54,7 +54,10 @@ public final class RowCodec {
   }
 
   public static Row read(Key key, byte[] value) throws MalformedException {
-    BinaryReader in = new BinaryReader(value);
+    return read(key, new BinaryReader(value));
+  }
+
+  public static Row read(Key key, BinaryReader in) throws MalformedException {
     boolean named = readVersion(in, VERSION, VERSION_NAMED);
     int tag = in.readByte();
     Position modified = readPosition(in);
