@@ -6,6 +6,7 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputFormat;
 import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Results;
+import dev.stele.cli.output.Secrets;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
@@ -114,7 +115,7 @@ final class ErrorReport {
 
   /** The node did not start. Its message says what to do, so no advice follows. */
   private int notStarted(StartException failure) {
-    String message = String.valueOf(failure.getMessage());
+    String message = redacted(String.valueOf(failure.getMessage()));
     if (isJson()) {
       boolean data = failure instanceof DataDirectoryException;
       ObjectNode error =
@@ -130,6 +131,10 @@ final class ErrorReport {
     }
     terminal.err().flush();
     return failure.exitCode();
+  }
+
+  private String redacted(String message) {
+    return Secrets.redact(message, arguments, terminal.environment(), terminal.directory());
   }
 
   private boolean isJson() {
@@ -159,8 +164,8 @@ final class ErrorReport {
         .orElse(type.advice());
   }
 
-  private int report(
-      ErrorType type, String message, @Nullable String field, boolean mayHaveHappened) {
+  private int report(ErrorType type, String full, @Nullable String field, boolean mayHaveHappened) {
+    String message = redacted(full);
     if (isJson()) {
       ObjectNode error = Json.object().put("reason", type.reason()).put("message", message);
       if (field != null) {

@@ -2,6 +2,7 @@
 package dev.stele.cli;
 
 import dev.stele.cli.output.Results;
+import dev.stele.server.common.ScratchFile;
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.WholeFile.Content;
@@ -10,6 +11,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -83,6 +86,30 @@ public final class FileArguments {
     } catch (IOException unreadable) {
       throw CliException.badInput(field, "cannot read " + FileProblem.of(path, unreadable));
     }
+  }
+
+  /** The named file, or an encrypted copy of what a pipe delivers. */
+  public static FileChannel seekable(Terminal terminal, String field, Path given)
+      throws IOException {
+    if (!isPiped(terminal, given)) {
+      return FileChannel.open(readable(terminal, field, given, 0));
+    }
+    FileChannel copy = null;
+    try (InputStream in = open(terminal, given)) {
+      copy = ScratchFile.open(Path.of(System.getProperty("java.io.tmpdir")), "stele-input-");
+      in.transferTo(Channels.newOutputStream(copy));
+      return copy.position(0);
+    } catch (IOException e) {
+      if (copy != null) {
+        copy.close();
+      }
+      throw noCopy(field, e);
+    }
+  }
+
+  /** Opens an input that is read once, so that a pipe needs no copy. */
+  public static InputStream open(Terminal terminal, Path given) throws IOException {
+    return isStandardInput(given) ? terminal.in() : Files.newInputStream(terminal.resolve(given));
   }
 
   private static Path copy(InputStream in, String field, long maxBytes) throws IOException {

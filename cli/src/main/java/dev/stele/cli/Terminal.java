@@ -2,6 +2,7 @@
 package dev.stele.cli;
 
 import dev.stele.cli.output.Results;
+import dev.stele.cli.output.Secrets;
 import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
 import java.io.InputStream;
@@ -15,7 +16,7 @@ import java.util.Map;
  * A command's I/O and environment.
  *
  * @param out results; buffered, and flushed when a command ends
- * @param err errors and progress
+ * @param err errors and progress; secrets are removed from them
  * @param in what {@code -} reads
  * @param environment variables by name
  * @param directory the base of relative paths
@@ -33,6 +34,10 @@ public record Terminal(
 
   /** Set by the launcher, which can detect a terminal; since Java 22 the JVM cannot. */
   private static final String INTERACTIVE = "stele.interactive";
+
+  public Terminal {
+    err = Secrets.redacting(err);
+  }
 
   /** Opens clients of a cluster. */
   @FunctionalInterface

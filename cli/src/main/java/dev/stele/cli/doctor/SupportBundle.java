@@ -2,6 +2,7 @@
 package dev.stele.cli.doctor;
 
 import com.google.protobuf.Message;
+import dev.stele.cli.output.Secrets;
 import dev.stele.proto.v1.ClientsRequest;
 import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.DiagnosticsGrpc;
@@ -126,7 +127,7 @@ final class SupportBundle {
     ZipOutputStream zip = new ZipOutputStream(out, StandardCharsets.UTF_8);
     for (Map.Entry<String, String> file : files.entrySet()) {
       zip.putNextEntry(new ZipEntry(file.getKey()));
-      zip.write(file.getValue().getBytes(StandardCharsets.UTF_8));
+      zip.write(Secrets.redact(file.getValue()).getBytes(StandardCharsets.UTF_8));
     }
     zip.finish();
     return files.size();

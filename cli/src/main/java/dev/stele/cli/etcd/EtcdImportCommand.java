@@ -11,6 +11,7 @@ import dev.stele.cli.etcd.ImportFile.Imported;
 import dev.stele.cli.output.Json;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -101,8 +102,7 @@ public final class EtcdImportCommand extends OutputCommand {
   }
 
   private Imported convert(Path given, Path target) throws InterruptedException {
-    Path source = FileArguments.readable(terminal(), "--from-snapshot", given, Long.MAX_VALUE);
-    try {
+    try (FileChannel source = FileArguments.seekable(terminal(), "--from-snapshot", given)) {
       return SnapshotImport.run(terminal(), source, target, recipients.parse());
     } catch (IOException e) {
       throw CliException.file(target, e);

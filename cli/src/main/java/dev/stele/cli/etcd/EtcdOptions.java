@@ -3,6 +3,7 @@ package dev.stele.cli.etcd;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.FileArguments;
+import dev.stele.cli.FileProblem;
 import dev.stele.cli.Terminal;
 import dev.stele.proto.etcd.AuthenticateRequest;
 import dev.stele.tls.CertificateProblem;
@@ -11,10 +12,10 @@ import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -31,6 +32,8 @@ import picocli.CommandLine.Option;
 
 /** The options that say where etcd is, and how to authenticate to it. */
 final class EtcdOptions {
+  private static final int PASSWORD_FILE_MAX_BYTES = 64 << 10;
+
   private static final int MAX_PORT = 65_535;
 
   @Option(
@@ -125,7 +128,13 @@ final class EtcdOptions {
     if (user == null || passwordFile == null) {
       throw CliException.badInput("--user", "--user and --password-file must be given together");
     }
-    byte[] text = Files.readAllBytes(readable(terminal, "--password-file", passwordFile));
+    byte[] text;
+    try (InputStream in = FileArguments.open(terminal, passwordFile)) {
+      text = in.readNBytes(PASSWORD_FILE_MAX_BYTES);
+    } catch (IOException e) {
+      throw CliException.badInput(
+          "--password-file", "cannot read " + FileProblem.of(terminal.resolve(passwordFile), e));
+    }
     String password = new String(text, StandardCharsets.UTF_8).lines().findFirst().orElse("");
     return Optional.of(
         AuthenticateRequest.newBuilder().setName(user).setPassword(password).build());

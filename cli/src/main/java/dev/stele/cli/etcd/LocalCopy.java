@@ -3,6 +3,7 @@ package dev.stele.cli.etcd;
 
 import com.google.protobuf.ByteString;
 import dev.stele.proto.etcd.KeyValue;
+import dev.stele.server.common.ScratchFile;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.Closeable;
@@ -11,9 +12,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.SortedMap;
@@ -23,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A copy of etcd's keys in bounded memory. It has three sorted layers: a file with the first copy,
  * a file with the changes since, and a buffer with the latest changes. As in etcd's events, version
- * 0 marks a delete. The files have no names, so not even a crash leaves them behind.
+ * 0 marks a delete. The files are encrypted and have no names, so not even a crash leaves a key
+ * behind.
  */
 final class LocalCopy implements Closeable {
   static final long BUFFER_BYTES = 16 << 20;
@@ -48,11 +48,7 @@ final class LocalCopy implements Closeable {
   }
 
   private FileChannel newFile() throws IOException {
-    return FileChannel.open(
-        Files.createTempFile(directory, "stele-import-", ".part"),
-        StandardOpenOption.READ,
-        StandardOpenOption.WRITE,
-        StandardOpenOption.DELETE_ON_CLOSE);
+    return ScratchFile.open(directory, "stele-import-");
   }
 
   /** Stores the first copy. Called once, before any change. */

@@ -32,10 +32,9 @@ final class SnapshotImport {
   private SnapshotImport() {}
 
   /** Creates {@code target}, which exists only if this returns. */
-  static Imported run(Terminal terminal, Path source, Path target, Recipients recipients)
+  static Imported run(Terminal terminal, FileChannel file, Path target, Recipients recipients)
       throws IOException, InterruptedException {
-    try (FileChannel file = FileChannel.open(source);
-        FactProgress progress = new FactProgress(terminal);
+    try (FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader snapshot =
             EtcdSnapshotReader.open(file, target.getParent(), shown(progress))) {
       return convert(

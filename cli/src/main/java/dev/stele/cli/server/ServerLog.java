@@ -69,7 +69,7 @@ final class ServerLog {
     appender.setContext(context);
     appender.setName("stderr");
     appender.setTarget("System.err");
-    Encoder<ILoggingEvent> encoder = encoder(settings.format(), context);
+    Encoder<ILoggingEvent> encoder = new RedactingEncoder(encoder(settings.format(), context));
     appender.setEncoder(journal ? new JournalEncoder(encoder) : encoder);
     appender.start();
     Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);

@@ -8,6 +8,7 @@ import dev.stele.cli.Terminal;
 import dev.stele.snapshot.Identities;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -27,6 +28,9 @@ public final class IdentityOption {
   public Identities read(Terminal terminal) {
     if (file == null) {
       return Identities.NONE;
+    }
+    if (file.toString().toUpperCase(Locale.ROOT).contains("AGE-SECRET-KEY-")) {
+      throw CliException.badInput(NAME, "needs the name of the identity file, not the key in it");
     }
     if (identities == null) {
       // A pipe is not buffered, so that the secret key reaches no disk.

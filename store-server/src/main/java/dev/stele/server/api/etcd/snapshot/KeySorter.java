@@ -5,13 +5,12 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.ExtensionRegistryLite;
 import dev.stele.proto.etcd.KeyValue;
+import dev.stele.server.common.ScratchFile;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -40,12 +39,7 @@ public final class KeySorter implements Closeable {
   public KeySorter(Path directory, int runBytes, Comparator<KeyEntry> order) throws IOException {
     this.order = order;
     this.runBytes = runBytes;
-    file =
-        FileChannel.open(
-            Files.createTempFile(directory, "stele-sort-", ".part"),
-            StandardOpenOption.READ,
-            StandardOpenOption.WRITE,
-            StandardOpenOption.DELETE_ON_CLOSE);
+    file = ScratchFile.open(directory, "stele-sort-");
   }
 
   public void add(KeyEntry entry) throws IOException {
