@@ -37,6 +37,14 @@ final class Advice {
           "No role overrides a denial: an admin can find it with 'stele auth list' and lift it"
               + " with 'stele auth allow NAME'.");
     }
+    if (reason == Reason.FORBIDDEN
+        && message.startsWith("anonymous ")
+        && message.endsWith("role admin")) {
+      return Optional.of(
+          "An admin needs --ca with --cert or --token-file; see docs/operations/security.md. To try it"
+              + " locally, run 'stele dev --stop', then 'stele dev --secure --detach --data .stele/secure',"
+              + " and export the variables that it prints.");
+    }
     if (reason == Reason.FORBIDDEN && message.startsWith("anonymous ")) {
       return Optional.of(step(Reason.UNAUTHENTICATED));
     }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
+import dev.stele.server.core.auth.Permissions;
 import java.util.List;
 import picocli.CommandLine.Command;
 
@@ -21,11 +22,15 @@ public final class RoleCommands {
 
   private static final String EVERYTHING = "everything";
   private static final String FULL_BACKUPS = "full backups";
+  private static final String RELAYING = "following the log as a relay";
 
   static Table table(AuthFacts facts) {
     Table table = new Table("ROLE", "ALLOWS").row(AuthFacts.ADMIN, EVERYTHING);
     if (facts.hasBuiltInBackup()) {
       table.row(AuthFacts.BACKUP, FULL_BACKUPS);
+    }
+    if (facts.hasBuiltInRelay()) {
+      table.row(Permissions.RELAY, RELAYING);
     }
     facts
         .below(AuthFacts.ROLE)
@@ -38,6 +43,9 @@ public final class RoleCommands {
     roles.add(json(AuthFacts.ADMIN, List.of(EVERYTHING)));
     if (facts.hasBuiltInBackup()) {
       roles.add(json(AuthFacts.BACKUP, List.of(FULL_BACKUPS)));
+    }
+    if (facts.hasBuiltInRelay()) {
+      roles.add(json(Permissions.RELAY, List.of(RELAYING)));
     }
     facts.below(AuthFacts.ROLE).forEach((role, rules) -> roles.add(json(role, rules)));
     return roles;

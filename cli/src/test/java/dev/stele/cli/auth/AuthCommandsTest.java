@@ -172,6 +172,7 @@ final class AuthCommandsTest {
             ROLE    ALLOWS
             admin   everything
             backup  full backups
+            relay   following the log as a relay
             deploy  read desired/, write desired/prod/
             """);
 
@@ -270,7 +271,7 @@ final class AuthCommandsTest {
         .isEqualTo(
             "{\"mode\":\"open\",\"callers\":[{\"name\":\""
                 + ALICE
-                + "\",\"roles\":[\"admin\"]}],\"roles\":[{\"role\":\"admin\",\"rules\":[\"everything\"]},{\"role\":\"backup\",\"rules\":[\"full backups\"]},{\"role\":\"deploy\",\"rules\":[\"read"
+                + "\",\"roles\":[\"admin\"]}],\"roles\":[{\"role\":\"admin\",\"rules\":[\"everything\"]},{\"role\":\"backup\",\"rules\":[\"full backups\"]},{\"role\":\"relay\",\"rules\":[\"following the log as a relay\"]},{\"role\":\"deploy\",\"rules\":[\"read"
                 + " /\"]}],\"denied\":[],\"denials\":[],\"limits\":[]}\n");
   }
 

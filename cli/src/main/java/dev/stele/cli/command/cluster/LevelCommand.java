@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
     header = "Show the feature level, or raise it.",
     description = {
       "After an upgrade, the cluster keeps the previous release's rules, so that"
-          + " you can still roll back. Once all nodes run the new release, --raise"
+          + " you can still roll back. Once all nodes and relays run the new release, --raise"
           + " enables its rules, one level at a time.",
       "This cannot be undone: nodes of the previous release then refuse to start.",
       "With --raise, exits with code 0 if the level was raised, and 1 if it is"

@@ -4,16 +4,19 @@ package dev.stele.cli.command.cluster;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeStatus;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Whether the feature level can be raised.
  *
  * @param level the store's current level
- * @param nodes of the cluster
+ * @param nodes of the cluster, and its relays
  */
 record Levels(int level, List<NodeStatus> nodes) {
   static Levels of(ClusterStatus status) {
-    return new Levels(status.featureLevel(), status.nodes());
+    return new Levels(
+        status.featureLevel(),
+        Stream.concat(status.nodes().stream(), status.relays().stream()).toList());
   }
 
   int next() {
