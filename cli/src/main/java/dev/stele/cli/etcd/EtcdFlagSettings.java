@@ -154,6 +154,7 @@ final class EtcdFlagSettings {
     set("tls.key", file("peer-key-file"));
     set("etcd.cert", file("cert-file"));
     set("etcd.key", file("key-file"));
+    set("etcd.client-cert-auth", flags.isOn("client-cert-auth"));
     // Either flag makes etcd require client certificates.
     if (flags.isOn("client-cert-auth") || flags.get("trusted-ca-file").isPresent()) {
       set("etcd.client-ca", file("trusted-ca-file"));

@@ -100,7 +100,7 @@ final class EtcdServeTest {
 
   @Test
   void usersAndRolesBehaveAsInEtcd() throws Exception {
-    try (ServedMember stele = new ServedMember(directory, "a").start().ready();
+    try (ServedMember stele = new ServedMember(directory, "a").start("--client-cert-auth").ready();
         RealEtcd etcd =
             RealEtcd.start(
                 directory,

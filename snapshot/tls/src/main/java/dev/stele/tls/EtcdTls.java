@@ -33,6 +33,10 @@ public final class EtcdTls implements ServerTls {
   /** The name prefix of callers that are identified by their common name. */
   public static final String SCHEME = "cn:";
 
+  /** The name prefix of callers whose certificate admits them, but names no user. */
+  public static final String UNNAMED = "cert:";
+
+  private static final int UNNAMED_DIGITS = 16;
   private static final Pattern COMMON_NAME = Pattern.compile("[!-~]([ -~]{0,126}[!-~])?");
 
   private final TlsContext node;
@@ -160,28 +164,21 @@ public final class EtcdTls implements ServerTls {
       return;
     }
     clients.get().checkClient(chain, clock.instant());
-    if (commonName(chain[0]).isEmpty()) {
-      throw new CertificateProblem(
-          "the certificate of "
-              + CertificateName.display(chain[0])
-              + " names no caller: it needs exactly one common name, of at most 128 printable"
-              + " ASCII characters");
-    }
   }
 
   @Override
   public Optional<TlsContext.Peer> peer(SSLSession session) {
     try {
       X509Certificate shown = (X509Certificate) session.getPeerCertificates()[0];
-      return node.peer(session).or(() -> commonName(shown).map(name -> peer(name, shown)));
+      return node.peer(session).or(() -> Optional.of(peer(shown)));
     } catch (SSLPeerUnverifiedException none) {
       return Optional.empty();
     }
   }
 
-  private static TlsContext.Peer peer(String commonName, X509Certificate certificate) {
+  private static TlsContext.Peer peer(X509Certificate certificate) {
     return new TlsContext.Peer(
-        new CertificateName(SCHEME + commonName),
+        name(certificate),
         Optional.empty(),
         CertificateName.fingerprint(certificate),
         CertificateName.keyFingerprint(certificate),
@@ -189,7 +186,20 @@ public final class EtcdTls implements ServerTls {
         List.of());
   }
 
-  static Optional<String> commonName(X509Certificate certificate) {
+  /** The caller of a certificate without a URI. */
+  static CertificateName name(X509Certificate certificate) {
+    return new CertificateName(
+        commonName(certificate)
+            .map(name -> SCHEME + name)
+            .orElseGet(() -> unnamed(CertificateName.keyFingerprint(certificate))));
+  }
+
+  /** The caller of a certificate that names no user, by the SHA-256 of its key. */
+  public static String unnamed(String keyFingerprint) {
+    return UNNAMED + keyFingerprint.substring(0, UNNAMED_DIGITS);
+  }
+
+  private static Optional<String> commonName(X509Certificate certificate) {
     try {
       List<Object> names =
           new LdapName(certificate.getSubjectX500Principal().getName())

@@ -536,11 +536,7 @@ public final class TlsContext implements ServerTls {
 
   private Optional<CertificateName> name(X509Certificate certificate) {
     return CertificateName.of(certificate)
-        .or(
-            () ->
-                EtcdTls.commonName(certificate)
-                    .filter(any -> isByHost())
-                    .map(name -> new CertificateName(EtcdTls.SCHEME + name)));
+        .or(() -> isByHost() ? Optional.of(EtcdTls.name(certificate)) : Optional.empty());
   }
 
   /** Clients often share the nodes' CA, but their certificates are not valid for a server. */
@@ -624,10 +620,8 @@ public final class TlsContext implements ServerTls {
     Optional<CertificateName> name = name(chain[0]);
     if (name.isEmpty()) {
       throw new CertificateProblem(
-          "the certificate of %s names no caller: it needs exactly one %s"
-              .formatted(
-                  CertificateName.display(chain[0]),
-                  isByHost() ? "common name" : "URI, like spiffe://CLUSTER/client/NAME"));
+          "the certificate of %s names no caller: it needs exactly one URI, like spiffe://CLUSTER/client/NAME"
+              .formatted(CertificateName.display(chain[0])));
     }
     boolean node = name.get().isNode();
     boolean relay = cluster().flatMap(name.get()::relayOf).isPresent();

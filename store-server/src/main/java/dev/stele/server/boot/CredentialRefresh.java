@@ -138,6 +138,9 @@ final class CredentialRefresh implements AutoCloseable {
       if (config.relay().isOn()) {
         tls.alwaysCallWithTls();
       }
+      if (!config.etcd().clientCertAuth()) {
+        tls.ignoreCommonNames();
+      }
       return tls;
     } catch (CertificateProblem e) {
       throw new StartException(

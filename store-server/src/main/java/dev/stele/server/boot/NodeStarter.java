@@ -8,6 +8,7 @@ import dev.stele.server.boot.config.EffectiveSettings;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.common.ChangeQueue;
 import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
@@ -373,12 +374,13 @@ final class NodeStarter {
   }
 
   private AccessGuard accesses(Replication consensus, NodeMetrics metrics) {
+    AnonymousCallers own = PartSettings.anonymous(config);
     return new AccessGuard(
         metrics.registry(),
         options.ticker(),
         consensus.leadership(),
         config.auth().staleAccess(),
-        PartSettings.anonymous(config));
+        consensus instanceof RelayNode relay ? own.orStricter(relay.upstreamAnonymous()) : own);
   }
 
   private WatchManager watches(
@@ -406,9 +408,9 @@ final class NodeStarter {
 
   /** The leader would overlook the named watchers of a relay that it does not list. */
   private static NamedWatchers whileListed(Relay relay, NamedWatchers named) {
-    return (name, selector) ->
+    return (name, selector, share) ->
         relay.acceptsNamedWatchers()
-            ? named.open(name, selector)
+            ? named.open(name, selector, share)
             : new NamedWatchers.Turned(
                 Reason.NO_QUORUM, "this relay is not registered at the leader: try another");
   }

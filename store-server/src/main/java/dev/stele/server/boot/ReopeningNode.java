@@ -120,7 +120,10 @@ final class ReopeningNode {
       LOG.atInfo()
           .addKeyValue("node", config.node().id())
           .addKeyValue("revision", revision())
-          .log("restarting the node to load a downloaded snapshot");
+          .log(
+              config.relay().isOn()
+                  ? "restarting the relay"
+                  : "restarting the node to load a downloaded snapshot");
       try {
         close(NodeComponents::closeToReopen);
         if (ending) {

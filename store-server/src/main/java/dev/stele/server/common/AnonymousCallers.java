@@ -12,6 +12,11 @@ public enum AnonymousCallers {
 
   REFUSED;
 
+  /** The one that refuses more. */
+  public AnonymousCallers orStricter(AnonymousCallers other) {
+    return compareTo(other) >= 0 ? this : other;
+  }
+
   /** Why an anonymous call is refused. Empty if its permissions decide. */
   public Optional<String> refusal(boolean isEtcd) {
     if (this == ALLOWED || (this == REFUSED_FOR_ETCD && !isEtcd)) {

@@ -22,6 +22,7 @@ public final class NodeTls {
   private final Set<String> takeTls = ConcurrentHashMap.newKeySet();
   private final AtomicInteger changes = new AtomicInteger();
   private volatile boolean alwaysCallsWithTls;
+  private volatile boolean ignoresCommonNames;
 
   /** Which connections are encrypted. */
   public enum Mode {
@@ -58,6 +59,19 @@ public final class NodeTls {
    */
   public void alwaysCallWithTls() {
     alwaysCallsWithTls = true;
+  }
+
+  /** Lets a certificate without a URI admit a client, but not name it. */
+  public void ignoreCommonNames() {
+    ignoresCommonNames = true;
+  }
+
+  /** The name of the caller that presents the certificate of {@code peer}. */
+  public String callerName(TlsContext.Peer peer) {
+    String name = peer.name().uri();
+    return ignoresCommonNames && name.startsWith(EtcdTls.SCHEME)
+        ? EtcdTls.unnamed(peer.keyFingerprint())
+        : name;
   }
 
   /** The etcd listener's certificates; empty if it uses only the node's. */

@@ -21,6 +21,7 @@ import dev.stele.proto.v1.TimelineResponse;
 import dev.stele.server.api.grpc.ResponseHeaders;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Reason;
@@ -185,7 +186,8 @@ public final class DiagnosticsService {
       BiFunction<List<R>, List<MissingNode>, R> merge) {
     // A calling peer has already applied its own limit.
     boolean isLimited = call.source().peer().isEmpty();
-    if (isLimited && !lists.tryTake()) {
+    Share share = requests.context().share(call.caller());
+    if (isLimited && !lists.tryTake(share)) {
       return CallResult.now(
           overloaded(LISTS_MAX + " diagnostic calls are in flight, which is the limit"));
     }
@@ -206,7 +208,7 @@ public final class DiagnosticsService {
         .whenComplete(
             (response, thrown) -> {
               if (isLimited) {
-                lists.giveBack();
+                lists.giveBack(share);
               }
             });
   }

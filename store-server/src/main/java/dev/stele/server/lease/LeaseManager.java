@@ -54,9 +54,6 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   /** The maximum number of pending renewals: one per lease. */
   static final int MAX_RENEWALS = (int) Limits.LEASES_MAX;
 
-  /** The maximum number of waiting callers across all leases. */
-  static final int MAX_WAITERS_ALL = 100_000;
-
   /**
    * The cap on the reported time already waited. Callers supply that value, and it determines their
    * queue order.

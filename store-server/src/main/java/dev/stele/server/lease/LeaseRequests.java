@@ -16,6 +16,9 @@ public interface LeaseRequests {
   /** The maximum number of callers that wait for one lease. */
   int MAX_WAITERS = 10_000;
 
+  /** The most callers that wait for all leases together. */
+  int MAX_WAITERS_ALL = 100_000;
+
   /**
    * Renews {@code lease}. The new TTL starts with this call.
    *

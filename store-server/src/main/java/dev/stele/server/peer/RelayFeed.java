@@ -167,6 +167,12 @@ public final class RelayFeed {
         EntriesResponse.newBuilder()
             .setMember(context.selfId())
             .setGroupId(context.peerQueries().groupId())
+            .setAnonymous(
+                switch (context.accesses().anonymous()) {
+                  case ALLOWED -> EntriesResponse.Anonymous.ANONYMOUS_ALLOWED;
+                  case REFUSED_FOR_ETCD -> EntriesResponse.Anonymous.ANONYMOUS_REFUSED_FOR_ETCD;
+                  case REFUSED -> EntriesResponse.Anonymous.ANONYMOUS_REFUSED;
+                })
             .setTerm(standing.term())
             .setLeader(standing.leader().orElse(""));
     meta.identity().ifPresent(own -> response.setClusterId(own.clusterId()).setEpoch(own.epoch()));

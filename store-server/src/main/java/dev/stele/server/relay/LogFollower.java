@@ -43,6 +43,7 @@ final class LogFollower implements AutoCloseable {
   private final RelaySetup setup;
   private final Contact contact;
   private final EntryChecks entries;
+  private final UpstreamAccess access;
   private final Runnable onFailure;
   private final Upstreams upstreams;
   private final WorkerThread thread;
@@ -72,7 +73,13 @@ final class LogFollower implements AutoCloseable {
   /**
    * @param onFailure runs after each failed poll
    */
-  LogFollower(RelaySetup setup, Contact contact, EntryChecks entries, Runnable onFailure) {
+  LogFollower(
+      RelaySetup setup,
+      Contact contact,
+      EntryChecks entries,
+      UpstreamAccess access,
+      Runnable onFailure) {
+    this.access = access;
     this.setup = setup;
     this.contact = contact;
     this.entries = entries;
@@ -132,6 +139,15 @@ final class LogFollower implements AutoCloseable {
               "the cluster was restored, and is in epoch {}: the relay discards its data",
               response.getEpoch());
       return startOver();
+    }
+    if (access.learn(response)) {
+      LOG.atInfo()
+          .addKeyValue("node", setup.self().id())
+          .log(
+              "reopening to treat anonymous callers as node {} does: {}",
+              response.getMember(),
+              response.getAnonymous());
+      return reopen();
     }
     contact.learn(response);
     if (response.hasSnapshot()) {
@@ -265,6 +281,10 @@ final class LogFollower implements AutoCloseable {
    */
   private long startOver() {
     RelayFiles.discardAtNextStart(setup.directory());
+    return reopen();
+  }
+
+  private long reopen() {
     setup.reopen().run();
     while (thread.rest(RETRY.toNanos())) {
       // Nothing may be applied until the server has closed this thread.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.relay;
 
+import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.Replication;
@@ -36,6 +37,7 @@ public final class RelayNode implements Replication {
   private final List<NodeAddress> self;
   private final Contact contact;
   private final SavedContact saved;
+  private final UpstreamAccess access;
   private final DeadlineSweeper sweeper;
   private final ExecutorService releases;
   private final StateHashes hashes;
@@ -52,6 +54,7 @@ public final class RelayNode implements Replication {
     self = List.of(setup.self());
     contact = new Contact(setup.ticker());
     saved = new SavedContact(setup, contact);
+    access = new UpstreamAccess(setup.directory(), setup.store().meta().identity().isPresent());
     sweeper = new DeadlineSweeper(setup.ticker(), setup.faults());
     releases = Executors.newFixedThreadPool(2, WorkerThread.named("stele-release-" + id));
     AppliedIndex applied = new AppliedIndex(releases, sweeper);
@@ -70,6 +73,7 @@ public final class RelayNode implements Replication {
             setup,
             contact,
             entries,
+            access,
             () -> {
               saved.hurry();
               tending.wake();
@@ -84,6 +88,11 @@ public final class RelayNode implements Replication {
     relay.follower.start();
     relay.tending.start();
     return relay;
+  }
+
+  /** Where the nodes refuse anonymous callers. The relay reopens when that changes. */
+  public AnonymousCallers upstreamAnonymous() {
+    return access.anonymous();
   }
 
   private long tend() {

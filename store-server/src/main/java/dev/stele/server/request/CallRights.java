@@ -11,6 +11,7 @@ import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.CommandRights.Objection;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -34,7 +35,7 @@ import java.util.function.Supplier;
 public final class CallRights {
   private final AccessGuard accesses;
 
-  CallRights(AccessGuard accesses) {
+  public CallRights(AccessGuard accesses) {
     this.accesses = accesses;
   }
 
@@ -47,30 +48,64 @@ public final class CallRights {
     require(snapshot, call.caller(), Access.READ, key, field);
   }
 
-  /** Requires that the caller may renew {@code lease}. */
+  /**
+   * Requires that the caller may renew {@code lease}, and so may a relay that forwards the call.
+   */
   public void requireRenewal(Snapshot snapshot, Call call, LeaseRef lease) {
-    requireRenewal(snapshot, call.caller(), lease);
+    Principal caller = call.caller().principal();
+    requireRenewal(snapshot, caller, caller, lease);
     Caller relay = call.source().relay();
     if (relay != null) {
-      requireRenewal(snapshot, relay, lease);
+      requireRenewal(snapshot, caller, relay.principal(), lease);
     }
   }
 
-  private void requireRenewal(Snapshot snapshot, Caller who, LeaseRef lease) {
-    if (snapshot.meta().hasTenants()) {
-      Principal caller = who.principal();
-      if (EtcdLeaseRights.isCoveredByTenant(
-          snapshot, caller, rights(snapshot, caller), lease.name())) {
-        return;
+  private void requireRenewal(
+      Snapshot snapshot, Principal caller, Principal subject, LeaseRef lease) {
+    if (snapshot.meta().hasPermissions()) {
+      Optional<String> why =
+          renewalRefusal(snapshot, caller, subject, rights(snapshot, subject), lease);
+      if (why.isPresent()) {
+        throw new RefusedException(Reason.FORBIDDEN, "lease", why.get());
       }
     }
-    require(snapshot, who, Access.WRITE, lease.key(), "lease");
-    if (lease.name().startsWith(EtcdKeys.LEASE_PREFIX)) {
-      Principal caller = who.principal();
-      Rights rights = snapshot.rights(caller);
-      Verdict verdict = EtcdLeaseRights.of(snapshot, caller, rights, lease.name());
-      require(rights, verdict, caller, "lease", () -> EtcdLeaseRights.missing(lease.name()));
+  }
+
+  /**
+   * Why a stream of renewals may not renew the etcd lease {@code lease}. Empty if it may. A relay's
+   * stream does not name the clients, which the relay has checked itself.
+   */
+  public Optional<String> etcdRenewalRefusal(Snapshot snapshot, Source source, LeaseRef lease) {
+    Principal subject = source.caller().principal();
+    Principal caller =
+        source.relay() == null
+            ? subject
+            : new Principal(
+                snapshot.fact(lease.key()).map(Fact::by).orElse(""), Principal.Kind.CLIENT, "");
+    return renewalRefusal(snapshot, caller, subject, snapshot.rights(subject), lease);
+  }
+
+  /** Checks the {@code rights} of {@code subject}, with the identity of {@code caller}. */
+  private Optional<String> renewalRefusal(
+      Snapshot snapshot, Principal caller, Principal subject, Rights rights, LeaseRef lease) {
+    String name = lease.name();
+    if (EtcdLeaseRights.isCoveredByTenant(snapshot, caller, rights, name)) {
+      return Optional.empty();
     }
+    return refusal(
+            rights,
+            rights.key(Access.WRITE, lease.key()),
+            subject,
+            () -> Access.WRITE.verb() + lease.key())
+        .or(
+            () ->
+                name.startsWith(EtcdKeys.LEASE_PREFIX)
+                    ? refusal(
+                        rights,
+                        EtcdLeaseRights.of(snapshot, caller, rights, name),
+                        subject,
+                        () -> EtcdLeaseRights.missing(name))
+                    : Optional.empty());
   }
 
   private void require(Snapshot snapshot, Caller who, Access access, Key key, String field) {
@@ -142,9 +177,15 @@ public final class CallRights {
    * authoritative; this one only keeps refused writes out of the log.
    */
   Optional<Refusal> refusal(Snapshot snapshot, Principal caller, Command write) {
+    return refusal(snapshot, caller, caller, write);
+  }
+
+  private Optional<Refusal> refusal(
+      Snapshot snapshot, Principal caller, Principal subject, Command write) {
     return new CallerCommand(caller, write)
-        .objection(snapshot)
-        .filter(found -> accesses.refuses(found.verdict(), caller.name(), found.refusal()::message))
+        .objection(snapshot, subject)
+        .filter(
+            found -> accesses.refuses(found.verdict(), subject.name(), found.refusal()::message))
         .map(Objection::refusal);
   }
 
@@ -152,7 +193,7 @@ public final class CallRights {
    * Why {@code relay} may not forward {@code write}. The log knows only the caller, so this check
    * is final.
    */
-  Optional<Refusal> relayRefusal(Snapshot snapshot, Caller relay, Command write) {
+  Optional<Refusal> relayRefusal(Snapshot snapshot, Principal caller, Caller relay, Command write) {
     for (Footprint.Step step : write.footprint().all()) {
       if (step.kind().equals(KindNames.AUTH) && !(step instanceof Footprint.ReadStep)) {
         return Optional.of(
@@ -162,14 +203,22 @@ public final class CallRights {
                 "a relay does not forward changes to permissions: send them to a node"));
       }
     }
-    return refusal(snapshot, relay.principal(), write);
+    return refusal(snapshot, caller, relay.principal(), write);
   }
 
   private void require(
       Rights rights, Verdict verdict, Principal caller, String field, Supplier<String> what) {
-    Supplier<String> why = () -> rights.explain(caller.name() + " may not " + what.get());
-    if (accesses.refuses(verdict, caller.name(), why)) {
+    Optional<String> why = refusal(rights, verdict, caller, what);
+    if (why.isPresent()) {
       throw new RefusedException(Reason.FORBIDDEN, field, why.get());
     }
+  }
+
+  private Optional<String> refusal(
+      Rights rights, Verdict verdict, Principal caller, Supplier<String> what) {
+    Supplier<String> why = () -> rights.explain(caller.name() + " may not " + what.get());
+    return accesses.refuses(verdict, caller.name(), why)
+        ? Optional.of(why.get())
+        : Optional.empty();
   }
 }

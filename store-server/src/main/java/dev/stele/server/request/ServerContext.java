@@ -5,9 +5,11 @@ import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.lease.LeaseRequests;
 import dev.stele.server.port.Alarms;
+import dev.stele.server.port.Caller;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.FaultPolicy;
@@ -125,4 +127,14 @@ public record ServerContext(
       Supplier<Bytes> configuration,
       long bytesPerSecond,
       Supplier<Optional<String>> copying) {}
+
+  /** The share that {@code caller} has of this node's tables. */
+  public Share share(Caller caller) {
+    if (store.meta().authRevision() == 0) {
+      return Share.EXEMPT;
+    }
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      return Share.of(caller.name(), snapshot.rights(caller.principal()));
+    }
+  }
 }

@@ -2,9 +2,11 @@
 package dev.stele.server.request;
 
 import dev.stele.server.admission.CallerQuotas;
+import dev.stele.server.admission.StoreShares;
 import dev.stele.server.admission.WriteAdmission;
 import dev.stele.server.admission.WriteAdmission.Verdict;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.IdempotentWrite;
@@ -54,6 +56,7 @@ public final class WriteRouter {
   private final WriteAdmission admission;
   private final CallRights rights;
   private final CallerQuotas quotas;
+  private final StoreShares shares;
   private final Executor readers;
   private final Executor checker;
 
@@ -77,6 +80,8 @@ public final class WriteRouter {
             context.accesses(),
             context.ticker(),
             (caller, except) -> context.leases().heldBy(caller, except)),
+        new StoreShares(
+            context.ticker(), (caller, except) -> context.leases().heldBy(caller, except)),
         readers,
         checker,
         false);
@@ -87,6 +92,7 @@ public final class WriteRouter {
       LeaderRetry retry,
       WriteAdmission admission,
       CallerQuotas quotas,
+      StoreShares shares,
       Executor readers,
       Executor checker,
       boolean isPatient) {
@@ -94,6 +100,7 @@ public final class WriteRouter {
     this.retry = retry;
     this.admission = admission;
     this.quotas = quotas;
+    this.shares = shares;
     this.rights = new CallRights(context.accesses());
     this.readers = readers;
     this.checker = checker;
@@ -102,7 +109,7 @@ public final class WriteRouter {
 
   /** A router for writes that may wait long before they are proposed. */
   WriteRouter patient() {
-    return new WriteRouter(context, retry, admission, quotas, readers, checker, true);
+    return new WriteRouter(context, retry, admission, quotas, shares, readers, checker, true);
   }
 
   public WriteAdmission admission() {
@@ -241,7 +248,8 @@ public final class WriteRouter {
               checked(
                   refusedToCaller(footprint)
                       .orElseGet(() -> admission.admit(footprint, mayGoOn())));
-      switch (admission.effort(footprint)) {
+      boolean counts = shares.mayBlock(context.store(), command);
+      switch (counts ? WriteAdmission.Effort.MUCH : admission.effort(footprint)) {
         case LITTLE -> check.run();
         case SOME -> on(readers, check);
         case MUCH -> on(checker, check);
@@ -262,13 +270,18 @@ public final class WriteRouter {
       try (StateStore.Snapshot snapshot = context.store().snapshot()) {
         Optional<Refusal> forbidden = rights.refusal(snapshot, caller, command);
         if (forbidden.isEmpty() && relay != null) {
-          forbidden = rights.relayRefusal(snapshot, relay, command);
+          forbidden = rights.relayRefusal(snapshot, caller, relay, command);
+        }
+        Rights own = snapshot.rights(caller);
+        if (forbidden.isEmpty() && snapshot.meta().authRevision() != 0) {
+          forbidden = shares.refusal(snapshot, caller, own, command, footprint);
+          forbidden.ifPresent(why -> context.accesses().denied(caller.name(), why.message()));
         }
         if (forbidden.isPresent() || charged) {
           return forbidden.map(Verdict.Refused::new);
         }
         charged = true;
-        return quotas.take(caller, snapshot.rights(caller), footprint).map(over -> over);
+        return quotas.take(caller, own, footprint).map(over -> over);
       }
     }
 

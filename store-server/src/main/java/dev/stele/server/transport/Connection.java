@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport;
 
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Caller;
@@ -199,6 +200,13 @@ public final class Connection {
       }
       return why;
     }
+  }
+
+  /** Why a caller that has {@code others} connections may not keep this one. Empty if it may. */
+  public Optional<String> beyond(Share share, int others) {
+    return share.admits(all.maxConnections, all.open() - 1L, others)
+        ? Optional.empty()
+        : Optional.of(share.refusal(all.maxConnections, "connections"));
   }
 
   private void countFor(@Nullable String next) {

@@ -58,7 +58,7 @@ public final class ConnectionLimiter {
   static final Duration CLOSE_GRACE = Duration.ofSeconds(5);
 
   private final String nodeId;
-  private final int maxConnections;
+  final int maxConnections;
   private final ScheduledExecutorService timer;
   final TlsAcceptor tls;
   final MemoryBudget budget;

@@ -237,9 +237,9 @@ public final class TlsAcceptor implements AutoCloseable {
   }
 
   /** The caller that the certificate of {@code peer} identifies. */
-  public static Caller caller(Peer peer) {
+  private Caller caller(Peer peer) {
     Kind kind = peer.node().isPresent() ? Kind.NODE : Kind.CLIENT;
-    return new Caller(peer.name().uri(), kind, peer.fingerprint())
+    return new Caller(tls.callerName(peer), kind, peer.fingerprint())
         .withPublicKey(peer.keyFingerprint());
   }
 }

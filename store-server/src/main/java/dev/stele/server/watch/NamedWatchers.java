@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import java.util.Optional;
 
 /** Receives the reports of this node's named watchers. Any thread; never blocks. */
 public interface NamedWatchers {
   /** Accepts every watcher and stores nothing. */
-  NamedWatchers NONE = (name, selector) -> new Seat.Empty();
+  NamedWatchers NONE = (name, selector, share) -> new Seat.Empty();
 
   /**
    * Opens a watch with a name. It replaces an older watch of the same name, whose later reports are
    * refused.
    */
-  Opening open(WatcherName name, Selector selector);
+  Opening open(WatcherName name, Selector selector, Share share);
 
   sealed interface Opening {}
 

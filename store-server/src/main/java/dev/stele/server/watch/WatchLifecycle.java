@@ -69,7 +69,12 @@ final class WatchLifecycle {
     }
     if (watcher.spec().watcher().isPresent()) {
       NamedWatchers.Opening opening =
-          context.named().open(watcher.spec().watcher().get(), watcher.spec().selector().whole());
+          context
+              .named()
+              .open(
+                  watcher.spec().watcher().get(),
+                  watcher.spec().selector().whole(),
+                  watcher.share());
       if (opening instanceof NamedWatchers.Turned turned) {
         refuse(watcher, WatchError.of(turned.reason(), "create.watcher", turned.message()));
         return;

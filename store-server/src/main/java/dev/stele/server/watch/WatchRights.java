@@ -6,6 +6,7 @@ import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
@@ -66,6 +67,11 @@ final class WatchRights {
       return judge();
     }
     return stale(known);
+  }
+
+  /** The caller's share, once the watch was authorized. */
+  Share share() {
+    return rights == null ? Share.EXEMPT : Share.of(caller.name(), rights);
   }
 
   private Optional<WatchError> stale(Rights known) {

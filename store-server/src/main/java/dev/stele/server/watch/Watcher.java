@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.KeyRange;
@@ -558,5 +559,9 @@ final class Watcher {
     Position first() {
       return first;
     }
+  }
+
+  Share share() {
+    return rights.share();
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
+import dev.stele.server.common.SharedSlots;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
@@ -46,6 +48,7 @@ public final class WatcherRegistry implements NamedWatchers {
   private final Ticker ticker;
   private final SortedMap<String, WatcherSession> chairs = new TreeMap<>();
   private final Set<Waiting> waiting = new LinkedHashSet<>();
+  private final SharedSlots slots = new SharedSlots(NAMES_MAX);
   private long version = 1;
   private long names;
   private long textChars;
@@ -88,7 +91,7 @@ public final class WatcherRegistry implements NamedWatchers {
   }
 
   @Override
-  public Opening open(WatcherName name, Selector selector) {
+  public Opening open(WatcherName name, Selector selector, Share share) {
     WatcherSession chair;
     List<Waiting> told;
     synchronized (this) {
@@ -102,12 +105,14 @@ public final class WatcherRegistry implements NamedWatchers {
                 name.name(),
                 name.incarnation()));
       }
-      if (before == null && !hasRoom()) {
+      if (before == null && !takeSlot(share)) {
         return new Turned(
             Reason.LIMIT_REACHED,
-            "this node already has the maximum of " + NAMES_MAX + " named watchers");
+            share.exempt()
+                ? "this node already has the maximum of " + NAMES_MAX + " named watchers"
+                : share.refusal(NAMES_MAX, "named watchers"));
       }
-      chair = new WatcherSession(name, selector);
+      chair = new WatcherSession(name, selector, before == null ? share : before.share);
       if (before == null) {
         names++;
       } else if (before.incarnation == name.incarnation()) {
@@ -122,11 +127,8 @@ public final class WatcherRegistry implements NamedWatchers {
     return chair;
   }
 
-  private boolean hasRoom() {
-    if (chairs.size() >= NAMES_MAX) {
-      retire();
-    }
-    return chairs.size() < NAMES_MAX;
+  private boolean takeSlot(Share share) {
+    return slots.tryTake(share) || (retire() && slots.tryTake(share));
   }
 
   /** Forgets watchers that have been gone for too long. To be called regularly. */
@@ -243,7 +245,11 @@ public final class WatcherRegistry implements NamedWatchers {
     private boolean connected = true;
     private long leftNanos;
 
-    WatcherSession(WatcherName name, Selector selector) {
+    /** Of the caller that first used the name. */
+    private final Share share;
+
+    WatcherSession(WatcherName name, Selector selector, Share share) {
+      this.share = share;
       this.name = name.name();
       this.incarnation = name.incarnation();
       this.selector = selector;
@@ -252,6 +258,7 @@ public final class WatcherRegistry implements NamedWatchers {
     boolean isRetired(long now) {
       boolean retired = !connected && now - leftNanos >= RETENTION.toNanos();
       if (retired) {
+        slots.giveBack(share);
         forgetRefusals(refusals);
       }
       return retired;

@@ -15,6 +15,7 @@ import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.proto.v1.WatchSelector;
 import dev.stele.proto.v1.WatcherStanding;
 import dev.stele.proto.v1.WatcherStanding.State;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
@@ -83,7 +84,7 @@ final class AwaitAppliedTest {
   }
 
   private static Seat seat(TestNode node, String name, long incarnation) {
-    return (Seat) node.named.open(new WatcherName(name, incarnation), Selector.ALL);
+    return (Seat) node.named.open(new WatcherName(name, incarnation), Selector.ALL, Share.EXEMPT);
   }
 
   private static AwaitAppliedRequest.Builder question(long revision, String... expected) {
@@ -298,7 +299,7 @@ final class AwaitAppliedTest {
   void onlyWatchersWithRequestedSelectorCount() {
     Selector desired =
         Selector.range(dev.stele.server.core.model.KeyRange.prefix(Bytes.utf8("desired/")));
-    Seat match = (Seat) second.named.open(new WatcherName("a", 1), desired);
+    Seat match = (Seat) second.named.open(new WatcherName("a", 1), desired, Share.EXEMPT);
     match.report(5, "");
     seat(third, "b", 1);
     WatchSelector selector =

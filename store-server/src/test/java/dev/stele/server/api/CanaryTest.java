@@ -32,6 +32,7 @@ import dev.stele.server.api.RawCall.Heard;
 import dev.stele.server.common.MoreInTheLongRun;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
@@ -145,7 +146,7 @@ final class CanaryTest {
     decide(new AcquireLease("own", "me", 60_000, Bytes.EMPTY));
     register();
     claim();
-    Seat seat = (Seat) node.named.open(new WatcherName(CANARY, 1), Selector.ALL);
+    Seat seat = (Seat) node.named.open(new WatcherName(CANARY, 1), Selector.ALL, Share.EXEMPT);
     seat.report(1, CANARY);
     String open = "read config/open/\nwrite config/open/\nread lease/open/\nwrite lease/open/";
     put("stele-auth/role/open", open);

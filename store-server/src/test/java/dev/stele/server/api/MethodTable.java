@@ -73,6 +73,7 @@ import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatcherName;
 import dev.stele.server.api.SecuredNode.Identity;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.model.Bytes;
@@ -536,7 +537,8 @@ final class MethodTable {
                     .build());
     Seat seat =
         (Seat)
-            secured.node.named.open(new dev.stele.server.watch.WatcherName("w", 1), Selector.ALL);
+            secured.node.named.open(
+                new dev.stele.server.watch.WatcherName("w", 1), Selector.ALL, Share.EXEMPT);
     seat.report(1, "");
     secured.node.checkpoints = SmallCheckpoint::new;
   }

@@ -23,7 +23,6 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.ReadIndex;
-import dev.stele.server.transport.call.AuthInterceptor;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
@@ -125,7 +124,8 @@ final class NewRightsTest {
               return majority;
             });
     List<Future<HelloResponse>> calls = new ArrayList<>();
-    for (int i = 0; i < AuthInterceptor.UNCONFIRMED_MAX; i++) {
+    // One caller's share of UNCONFIRMED_MAX.
+    for (int i = 0; i < 88; i++) {
       calls.add(ClusterGrpc.newFutureStub(as("alice")).hello(HELLO));
     }
     await().atMost(Duration.ofMinutes(1)).until(() -> waiting.get() == calls.size());

@@ -17,6 +17,7 @@ import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.proto.v1.WatchSelector;
 import dev.stele.proto.v1.WatcherStanding;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.watch.NamedWatchers.Seat;
@@ -116,7 +117,7 @@ final class PeerServiceTest {
   }
 
   private Seat seat(String name) {
-    return (Seat) node.named.open(new WatcherName(name, 1), Selector.ALL);
+    return (Seat) node.named.open(new WatcherName(name, 1), Selector.ALL, Share.EXEMPT);
   }
 
   @Test

@@ -52,7 +52,7 @@ final class SimNode implements ReadIndex, Leadership {
                 this,
                 this,
                 encoder,
-                (name, selector) -> named.open(name, selector),
+                (name, selector, share) -> named.open(name, selector, share),
                 settings,
                 nanos::get,
                 new SimpleMeterRegistry(),

@@ -382,7 +382,7 @@ final class WatchManagerTest {
   void namedWatcherReportsAtMostItsDeliveredRevision() {
     List<String> kept = new ArrayList<>();
     node.named =
-        (name, selector) ->
+        (name, selector, share) ->
             name.incarnation() < 5
                 ? new NamedWatchers.Turned(Reason.FENCED, "newer")
                 : new NamedWatchers.Seat() {

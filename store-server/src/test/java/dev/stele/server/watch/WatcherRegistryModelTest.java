@@ -3,6 +3,7 @@ package dev.stele.server.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.watch.NamedWatchers.Opening;
@@ -84,7 +85,8 @@ final class WatcherRegistryModelTest {
   record Open(String name, long incarnation, Selector selector) implements Event {
     @Override
     public void happen(Run run) {
-      Opening opening = run.registry.open(new WatcherName(name, incarnation), selector);
+      Opening opening =
+          run.registry.open(new WatcherName(name, incarnation), selector, Share.EXEMPT);
       Optional<WatcherModel.Told> told = run.model.open(name, incarnation, selector, run.now());
       assertThat(opening instanceof Seat).as("%s", this).isEqualTo(told.isPresent());
       if (opening instanceof Seat seat) {

@@ -3,6 +3,7 @@ package dev.stele.server.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.watch.NamedWatchers.Opening;
 import dev.stele.server.watch.NamedWatchers.Seat;
@@ -21,7 +22,7 @@ final class WatcherRegistryTest {
   private final WatcherRegistry registry = new WatcherRegistry("n1", 7, nanos::get);
 
   private Opening open(String name, long incarnation) {
-    return registry.open(new WatcherName(name, incarnation), Selector.ALL);
+    return registry.open(new WatcherName(name, incarnation), Selector.ALL, Share.EXEMPT);
   }
 
   private Seat seat(String name, long incarnation) {

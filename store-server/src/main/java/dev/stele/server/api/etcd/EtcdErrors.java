@@ -10,6 +10,7 @@ import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.Connection;
 import dev.stele.server.transport.call.StatusMapping;
+import dev.stele.tls.EtcdTls;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -161,6 +162,7 @@ public final class EtcdErrors implements ServerInterceptor {
   }
 
   private static boolean hasCertificate(ServerCall<?, ?> call) {
-    return Connection.of(call.getAttributes()).client().caller().kind() != Caller.Kind.ANONYMOUS;
+    Caller caller = Connection.of(call.getAttributes()).client().caller();
+    return caller.kind() != Caller.Kind.ANONYMOUS && !caller.name().startsWith(EtcdTls.UNNAMED);
   }
 }

@@ -15,6 +15,7 @@ import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.proto.etcd.StatusResponse;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.EtcdRefusal;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.EtcdRevisions;
@@ -122,7 +123,8 @@ final class EtcdMaintenance {
               Status.Code.UNIMPLEMENTED,
               "stele: alarms cannot be raised by hand"));
     }
-    if (!alarmCalls.tryTake()) {
+    Share share = context.share(call.caller());
+    if (!alarmCalls.tryTake(share)) {
       return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
     }
     List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
@@ -130,7 +132,7 @@ final class EtcdMaintenance {
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
         .<CallResult<AlarmResponse>>thenApply(
             all -> new CallResult.Given<>(alarms(asked, request.getAlarm())))
-        .whenComplete((result, thrown) -> alarmCalls.giveBack());
+        .whenComplete((result, thrown) -> alarmCalls.giveBack(share));
   }
 
   private AlarmResponse alarms(

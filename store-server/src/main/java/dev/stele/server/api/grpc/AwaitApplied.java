@@ -5,6 +5,7 @@ import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.proto.v1.AwaitAppliedRequest;
 import dev.stele.proto.v1.AwaitAppliedResponse;
 import dev.stele.server.api.grpc.parse.AppliedParser;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
 import dev.stele.server.peer.RelayRoster;
@@ -89,7 +90,8 @@ public final class AwaitApplied {
       Call call, AwaitAppliedRequest request) {
     headers.checkRead(request.getHeader());
     AppliedParser.Parsed asked = AppliedParser.asked(request);
-    if (!unanswered.tryTake()) {
+    Share share = context.share(call.caller());
+    if (!unanswered.tryTake(share)) {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
@@ -110,7 +112,7 @@ public final class AwaitApplied {
                       check(snapshot, request, asked);
                       return gather(call, request, asked);
                     }))
-        .whenComplete((answer, thrown) -> unanswered.giveBack());
+        .whenComplete((answer, thrown) -> unanswered.giveBack(share));
   }
 
   /** Refuses kinds and revisions that do not exist. */

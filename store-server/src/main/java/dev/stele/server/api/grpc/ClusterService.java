@@ -26,6 +26,7 @@ import dev.stele.server.api.grpc.parse.RequestFields;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Expect;
@@ -37,9 +38,11 @@ import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.peer.NodeStatusReader;
+import dev.stele.server.peer.RelayRoster;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerStateHashes.NodeStateHash;
 import dev.stele.server.port.StateStore;
@@ -133,7 +136,8 @@ public final class ClusterService {
 
   public CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
     headers.checkIfFormed(request.getHeader());
-    if (!unanswered.tryTake()) {
+    Share share = context.share(call.caller());
+    if (!unanswered.tryTake(share)) {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
@@ -152,7 +156,7 @@ public final class ClusterService {
                     response(nodes, asked.stream().map(CompletableFuture::join).toList())
                         .addAllRelays(relays)
                         .build()))
-        .whenComplete((answer, thrown) -> unanswered.giveBack());
+        .whenComplete((answer, thrown) -> unanswered.giveBack(share));
   }
 
   private StatusResponse.Builder response(
@@ -209,7 +213,8 @@ public final class ClusterService {
   /** Compares the states of all nodes, at the index that this one has applied. */
   public CompletableFuture<CallResult<HashResponse>> hash(Call call, HashRequest request) {
     headers.checkIfFormed(request.getHeader());
-    if (!unanswered.tryTake()) {
+    Share share = context.share(call.caller());
+    if (!unanswered.tryTake(share)) {
       return CallResult.now(
           Failure.of(
               Reason.OVERLOADED,
@@ -222,7 +227,7 @@ public final class ClusterService {
             answers ->
                 new CallResult.Given<>(
                     response(index, answers.stream().map(each -> hash(index, each)).toList())))
-        .whenComplete((answer, thrown) -> unanswered.giveBack());
+        .whenComplete((answer, thrown) -> unanswered.giveBack(share));
   }
 
   private static NodeHash hash(long index, NodeStateHash answer) {
@@ -249,9 +254,9 @@ public final class ClusterService {
   }
 
   /**
-   * Raises the feature level. The leader proposes it only after every node has confirmed that it
-   * supports the level. An unresponsive node blocks the change, because it may run an older
-   * release.
+   * Raises the feature level. The leader proposes it only after every node and listed relay has
+   * confirmed that it supports the level. An unresponsive node blocks the change, because it may
+   * run an older release.
    *
    * <p>A node of an older release that joins meanwhile is not asked. It stops itself before it
    * applies anything.
@@ -282,19 +287,26 @@ public final class ClusterService {
     for (NodeAddress node : context.nodes()) {
       asked.add(statuses.read(node).thenApply(answer -> objection(node, answer, to)));
     }
+    for (NodeAddress relay : new RelayRoster(context).list()) {
+      asked.add(statuses.read(relay).thenApply(answer -> objection(relay, answer, to)));
+    }
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
         .thenApply(all -> permitLevel(to, asked));
   }
 
   private static Optional<String> objection(
       NodeAddress node, PeerAnswer<NodeResponse> answer, int wanted) {
+    String who =
+        PeerIdentity.isRelay(node.id())
+            ? "relay " + node.id().substring(PeerIdentity.RELAY.length())
+            : "node " + node.id();
     if (answer.response().isEmpty()) {
-      return Optional.of("node " + node.id() + " " + answer.whyNot());
+      return Optional.of(who + " " + answer.whyNot());
     }
     int known = answer.response().get().getStatus().getMaxFeatureLevel();
     return known >= wanted
         ? Optional.empty()
-        : Optional.of("node " + node.id() + " supports levels up to " + known);
+        : Optional.of(who + " supports levels up to " + known);
   }
 
   private static ProposalGate.Permit permitLevel(

@@ -8,6 +8,7 @@ import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
@@ -16,6 +17,7 @@ import dev.stele.server.peer.RenewalForwarder;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.request.CallRights;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.Source;
@@ -118,6 +120,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
    */
   private final class KeepAliveStream implements RequestListener<KeepAliveRequest> {
 
+    private final Source source;
     private final Principal caller;
     private final ResponseStream responses;
 
@@ -139,6 +142,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private boolean closed;
 
     KeepAliveStream(Source source, ResponseStream responses) {
+      this.source = source;
       this.caller = source.caller().principal();
       this.relayed = source.peer().isPresent();
       this.responses = responses;
@@ -229,6 +233,13 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       StoreMeta meta = context.store().meta();
       if (!meta.hasPermissions()) {
         return true;
+      }
+      if (lease.name().startsWith(EtcdKeys.LEASE_PREFIX)) {
+        try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+          return new CallRights(context.accesses())
+              .etcdRenewalRefusal(snapshot, source, lease)
+              .isEmpty();
+        }
       }
       if (rights == null || rightsSince != meta.authRevision()) {
         try (StateStore.Snapshot snapshot = context.store().snapshot()) {

@@ -17,6 +17,8 @@ import dev.stele.proto.v1.RenewLeaseResponse;
 import dev.stele.server.api.grpc.parse.LeaseParser;
 import dev.stele.server.api.grpc.parse.SessionParser;
 import dev.stele.server.common.RetryDelay;
+import dev.stele.server.common.SharedSlots;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
@@ -44,6 +46,7 @@ import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.request.ReadExecutor;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.WriteRouter;
 import java.time.Duration;
 import java.util.Optional;
@@ -73,7 +76,7 @@ public final class LeasesService {
     this.reads = requests.reads();
     this.leases = requests.context().leases();
     this.patientWrites = requests.patientWrites();
-    waits = new LeaseWaits(leases, requests.context().ticker());
+    waits = new LeaseWaits(leases, requests.context());
   }
 
   /** Acquires a lease, or waits for it if the request allows it. */
@@ -254,9 +257,13 @@ public final class LeasesService {
     /** Writes that have reached their turn and await the log's decision. */
     private final Set<Attempt> deciding = ConcurrentHashMap.newKeySet();
 
-    LeaseWaits(LeaseRequests leases, Ticker ticker) {
+    private final ServerContext context;
+    private final SharedSlots waiters = new SharedSlots(LeaseRequests.MAX_WAITERS_ALL);
+
+    LeaseWaits(LeaseRequests leases, ServerContext context) {
       this.leases = leases;
-      this.ticker = ticker;
+      this.context = context;
+      this.ticker = context.ticker();
     }
 
     /** Identifies a write of a session. Its retries compare equal. */
@@ -290,6 +297,15 @@ public final class LeasesService {
           // A retry of a write in flight. The log gives both the same response.
           return CompletableFuture.completedFuture(new Granted(() -> {}));
         }
+        Share share = context.share(call.caller());
+        if (!waiters.tryTake(share)) {
+          return CompletableFuture.completedFuture(
+              new Denied(
+                  Failure.of(
+                          Reason.OVERLOADED,
+                          share.refusal(LeaseRequests.MAX_WAITERS_ALL, "waiters for leases"))
+                      .retryAfter(retryDelay.refuse(ticker.nanos(), 1))));
+        }
         CompletableFuture<LeaseRequests.Turn> turn =
             leases.awaitTurn(
                 acquire.command().name(),
@@ -301,6 +317,7 @@ public final class LeasesService {
         CompletableFuture<LeaseRequests.Turn> unused =
             turn.whenComplete(
                 (given, left) -> {
+                  waiters.giveBack(share);
                   if (given == null) {
                     permit.cancel(false);
                   } else {

@@ -278,7 +278,8 @@ public final class ConfigLoader {
           get(Settings.ETCD_MAX_TXN_OPS),
           get(Settings.ETCD_MAX_REQUEST_BYTES),
           get(Settings.ETCD_ALSO_LISTEN),
-          get(Settings.ETCD_NAME));
+          get(Settings.ETCD_NAME),
+          get(Settings.ETCD_CLIENT_CERT_AUTH));
     }
 
     private StoreConfig.Storage storage() {

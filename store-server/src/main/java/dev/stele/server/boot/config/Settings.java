@@ -333,6 +333,14 @@ public final class Settings {
               + " Such a client is the caller cn:NAME, and is accepted on etcd.listen only."
               + " That listener then refuses anonymous callers.");
 
+  static final Setting<Boolean> ETCD_CLIENT_CERT_AUTH =
+      new Setting<>(
+          "etcd.client-cert-auth",
+          flag(),
+          true,
+          "Whether a certificate's common name identifies its caller. If false, the certificate only"
+              + " admits the connection, and the client needs a password or a token for any role.");
+
   static final Setting<Optional<Endpoint>> WEB_LISTEN =
       new Setting<>(
           "web.listen",
@@ -623,6 +631,7 @@ public final class Settings {
           ETCD_CERT,
           ETCD_KEY,
           ETCD_CLIENT_CA,
+          ETCD_CLIENT_CERT_AUTH,
           WEB_LISTEN,
           WEB_HOSTS,
           WEB_ORIGINS,

@@ -328,6 +328,7 @@ public record StoreConfig(
    * @param maxRequestBytes the largest size of the keys and values in one request
    * @param alsoListen more addresses like {@code listen}, each {@code host:port}
    * @param name the member name under {@code stele etcd serve}; otherwise empty
+   * @param clientCertAuth whether a common name identifies a caller
    */
   public record Etcd(
       Optional<Endpoint> listen,
@@ -339,7 +340,8 @@ public record StoreConfig(
       int maxTxnOps,
       long maxRequestBytes,
       List<String> alsoListen,
-      String name) {
+      String name,
+      boolean clientCertAuth) {
     /** The listener is off. */
     public static final Etcd OFF =
         new Etcd(
@@ -379,6 +381,32 @@ public record StoreConfig(
         }
       }
       return endpoints;
+    }
+
+    /** Common names identify callers. */
+    public Etcd(
+        Optional<Endpoint> listen,
+        List<String> advertise,
+        Duration progressInterval,
+        String cert,
+        String key,
+        String clientCa,
+        int maxTxnOps,
+        long maxRequestBytes,
+        List<String> alsoListen,
+        String name) {
+      this(
+          listen,
+          advertise,
+          progressInterval,
+          cert,
+          key,
+          clientCa,
+          maxTxnOps,
+          maxRequestBytes,
+          alsoListen,
+          name,
+          true);
     }
 
     /** With etcd's default limits. */

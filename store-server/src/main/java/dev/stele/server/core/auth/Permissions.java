@@ -274,12 +274,21 @@ public final class Permissions {
     if (caller.kind() == Kind.NODE) {
       return Rights.ofAdmin(mode, tenants);
     }
+    return granted(caller.name(), caller.groups());
+  }
+
+  /** What the grants give to {@code name} without any group, whether or not it can authenticate. */
+  public Rights ofName(String name) {
+    return granted(name, List.of());
+  }
+
+  private Rights granted(String caller, List<String> groups) {
     boolean admin = false;
     boolean backup = false;
     List<CompiledRole> held = new ArrayList<>();
     Map<CallerLimit.Of, CallerLimit> limits = new EnumMap<>(CallerLimit.Of.class);
-    List<String> found = new ArrayList<>(grantsFor(caller.name()));
-    caller.groups().forEach(group -> found.addAll(grantsFor(group)));
+    List<String> found = new ArrayList<>(grantsFor(caller));
+    groups.forEach(group -> found.addAll(grantsFor(group)));
     for (String name : found) {
       Grant grant = grants.get(name).orElseThrow();
       grant
@@ -362,9 +371,19 @@ public final class Permissions {
         .map(name -> new TokenHolder(Principal.TOKEN + name, expiry(name, sha256)));
   }
 
+  /** Whether the token or etcd user {@code name} exists. */
+  public boolean hasToken(String name) {
+    return tokens.get(name).isPresent();
+  }
+
   /** Whether the mode is {@code open}, in which no rule is checked. */
   public boolean isOpen() {
     return mode == Mode.OPEN;
+  }
+
+  /** Whether the mode is {@code enforce}. */
+  public boolean isEnforced() {
+    return mode == Mode.ENFORCE;
   }
 
   /** Whether JWTs are ignored and anonymous callers are served. */

@@ -118,7 +118,8 @@ public final class Rights {
     return exclusion == null ? missing : exclusion;
   }
 
-  boolean isAdmin() {
+  /** Whether the caller has the role {@code admin}, or is a node. */
+  public boolean isAdmin() {
     return admin;
   }
 

@@ -117,8 +117,15 @@ public final class Tenants {
     if (!EtcdKeys.LEASES.contains(key)) {
       return ownerOf(key);
     }
-    String name = holder.startsWith(HOLDER_PREFIX) ? holder.substring(HOLDER_PREFIX.length()) : "";
-    return byName.get(name).isPresent() ? name : null;
+    String name = namedBy(key, holder);
+    return name != null && byName.get(name).isPresent() ? name : null;
+  }
+
+  /** The tenant that the holder of an etcd lease names, even if it does not exist; else null. */
+  public static @Nullable String namedBy(Key lease, String holder) {
+    return EtcdKeys.LEASES.contains(lease) && holder.startsWith(HOLDER_PREFIX)
+        ? holder.substring(HOLDER_PREFIX.length())
+        : null;
   }
 
   /** The tenant that owns all keys that can be in {@code range}; null if none does. */
@@ -167,8 +174,13 @@ public final class Tenants {
       ranges.add(below(root));
     }
     for (String prefix : byName.get(name).orElseThrow().etcdPrefixes()) {
-      ranges.add(KeyRange.prefix(Bytes.utf8(encode(prefix))));
+      ranges.add(keysOf(prefix));
     }
     return ranges;
+  }
+
+  /** The facts of the etcd keys that start with {@code etcdPrefix}. */
+  public static KeyRange keysOf(String etcdPrefix) {
+    return KeyRange.prefix(Bytes.utf8(encode(etcdPrefix)));
   }
 }

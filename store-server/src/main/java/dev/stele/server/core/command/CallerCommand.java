@@ -44,7 +44,12 @@ public record CallerCommand(Principal caller, Command command) implements Comman
    * allowed.
    */
   public Optional<CommandRights.Objection> objection(View view) {
-    return CommandRights.objection(named(view), command);
+    return objection(view, caller);
+  }
+
+  /** The same with the roles of {@code relay}, which forwards the command. */
+  public Optional<CommandRights.Objection> objection(View view, Principal relay) {
+    return CommandRights.objection(named(view), relay, command);
   }
 
   private View named(View view) {

@@ -222,7 +222,9 @@ final class ChangeSet {
     Optional<Refusal> wrong =
         switch (key.kind()) {
           case KindNames.KIND -> KindRule.putRefusal(view, usage, key, step.after.body(), field);
-          case KindNames.AUTH -> AuthRule.putRefusal(view, step.after, field);
+          case KindNames.AUTH ->
+              AuthRule.putRefusal(view, step.after, field)
+                  .or(() -> TenantRules.definitionRefusal(view, step.after, field + "body"));
           case KindNames.ETCD -> EtcdRule.putRefusal(view, key, field + "key");
           case KindNames.MEMBER -> RecordRule.putRefusal(key, step.after.body(), field);
           case KindNames.POOL -> PoolRule.putRefusal(view, key, step.after.body(), field);
@@ -301,7 +303,10 @@ final class ChangeSet {
               keyField,
               "kind " + kind + " holds " + maxFacts + " facts, the most it allows"));
     }
-    if (next.bytes() > Limits.STORE_MAX_BYTES && next.bytes() > usage.bytes()) {
+    // Permissions have limits of their own, and an admin needs them to stop the writer.
+    boolean isReserved =
+        kind.equals(KindNames.AUTH) && base.featureLevel() >= FeatureLevels.ADMIN_RESERVE;
+    if (!isReserved && next.bytes() > Limits.STORE_MAX_BYTES && next.bytes() > usage.bytes()) {
       return Optional.of(
           Refusal.of(
               Reason.STORE_FULL,

@@ -5,9 +5,11 @@ import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.auth.Tenants;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
@@ -32,6 +34,10 @@ import org.jspecify.annotations.Nullable;
 public final class CommandRights {
   private final View view;
   private final Principal caller;
+
+  /** Whose rights are checked: the caller, or a relay that forwards its command. */
+  private final Principal subject;
+
   private final Rights rights;
 
   /** Whether to also detect violations that the mode {@code observe} lets through. */
@@ -46,7 +52,8 @@ public final class CommandRights {
   /** The etcd leases that were checked. A transaction can name one many times. */
   private final List<String> etcdLeases = new ArrayList<>(0);
 
-  private CommandRights(View view, Rights rights, boolean observes) {
+  private CommandRights(View view, Principal subject, Rights rights, boolean observes) {
+    this.subject = subject;
     this.view = view;
     this.caller = view.caller();
     this.rights = rights;
@@ -68,19 +75,22 @@ public final class CommandRights {
   /** Why the caller of {@code view} may not do {@code command}. Empty if it may. */
   static Optional<Refusal> refusal(View view, Command command) {
     return view.meta().hasPermissions()
-        ? Optional.ofNullable(check(view, inLog(view), command, false).refusal)
+        ? Optional.ofNullable(check(view, view.caller(), inLog(view), command, false).refusal)
         : Optional.empty();
   }
 
   /**
    * The same for the API listener, with what the mode {@code observe} lets through. It is not
    * replicated, so it applies denials strictly at every feature level.
+   *
+   * @param subject whose roles count. Rules about identity always apply to the caller of {@code
+   *     view}
    */
-  static Optional<Objection> objection(View view, Command command) {
+  static Optional<Objection> objection(View view, Principal subject, Command command) {
     if (!view.meta().hasPermissions()) {
       return Optional.empty();
     }
-    CommandRights check = check(view, view.rights(view.caller()), command, true);
+    CommandRights check = check(view, subject, view.rights(subject), command, true);
     return check.refusal != null
         ? Optional.of(new Objection(Verdict.REFUSED, check.refusal))
         : Optional.ofNullable(check.observed)
@@ -99,8 +109,9 @@ public final class CommandRights {
     return view.granted(view.caller()).inLogAt(view.meta().featureLevel());
   }
 
-  private static CommandRights check(View view, Rights rights, Command command, boolean observes) {
-    CommandRights check = new CommandRights(view, rights, observes);
+  private static CommandRights check(
+      View view, Principal subject, Rights rights, Command command, boolean observes) {
+    CommandRights check = new CommandRights(view, subject, rights, observes);
     command.requirePermissions(check);
     return check;
   }
@@ -112,7 +123,26 @@ public final class CommandRights {
 
   /** Whether the caller may write exactly one tenant, which then owns the etcd leases it grants. */
   boolean hasOneTenant() {
-    return rights.onlyTenant().isPresent();
+    Rights own = subject.equals(caller) ? rights : view.rights(caller);
+    return own.onlyTenant().filter(tenant -> rights.hasTenant(Access.WRITE, tenant)).isPresent();
+  }
+
+  /** A holder that names a tenant charges an etcd lease to that tenant. */
+  void holder(String lease, String holder, String field) {
+    String tenant = Tenants.namedBy(Leases.key(lease), holder);
+    if (tenant != null && view.meta().featureLevel() >= FeatureLevels.TENANT_LEASES) {
+      require(
+          rights.tenant(Access.WRITE, tenant),
+          field,
+          "write tenant:" + tenant + ", which the holder " + holder + " names");
+    }
+  }
+
+  /** Notes a key on another tenant's lease, which only the mode {@code enforce} refuses. */
+  void bond(Key key, String lease, String field) {
+    if (observes && observed == null && rights.beyondLimit() == Verdict.OBSERVED) {
+      observed = TenantRules.foreignKey(view, key, lease, field).orElse(null);
+    }
   }
 
   void guards(List<LeaseRef> guards) {
@@ -165,7 +195,7 @@ public final class CommandRights {
       return;
     }
     Refusal found =
-        Refusal.of(Reason.FORBIDDEN, field, rights.explain(caller.name() + " may not " + what));
+        Refusal.of(Reason.FORBIDDEN, field, rights.explain(subject.name() + " may not " + what));
     if (verdict == Verdict.REFUSED) {
       refusal = refusal == null ? found : refusal;
     } else {

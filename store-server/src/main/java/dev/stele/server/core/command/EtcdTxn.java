@@ -97,7 +97,9 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
         rights.key(Access.READ, key, field);
       }
       if (put.lease() != EtcdKeys.NO_LEASE) {
-        rights.lease(Access.WRITE, EtcdKeys.leaseName(put.lease()), field);
+        String lease = EtcdKeys.leaseName(put.lease());
+        rights.lease(Access.WRITE, lease, field);
+        rights.bond(key, lease, field);
       }
     } else if (step instanceof Delete delete) {
       rights.range(Access.WRITE, delete.range(), field);

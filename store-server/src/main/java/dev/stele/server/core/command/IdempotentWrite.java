@@ -6,6 +6,7 @@ import dev.stele.server.core.kind.SessionChange;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
@@ -103,13 +104,21 @@ public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Comm
               + " ms of store time ago, the store remembers "
               + Limits.SESSION_TTL_MILLIS);
     }
-    if (!known && view.meta().sessions().count() >= Limits.SESSIONS_MAX) {
+    if (!known && exceeds(view, view.meta().sessions().count() + 1, Limits.SESSIONS_MAX)) {
       return refusal(
           Reason.LIMIT_REACHED,
           SESSION,
           "the store remembers " + Limits.SESSIONS_MAX + " sessions, the most that it does");
     }
     return Optional.empty();
+  }
+
+  /** An admin needs a session to deny the caller that has used up all others. */
+  private static boolean exceeds(View view, long usage, long limit) {
+    return usage > limit
+        && !(view.meta().featureLevel() >= FeatureLevels.ADMIN_RESERVE
+            && usage <= limit + limit / Limits.SESSIONS_ADMIN_PART
+            && view.granted(view.caller()).isAdmin());
   }
 
   private Decision decideNew(
@@ -132,7 +141,8 @@ public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Comm
     boolean isNew = known.isEmpty();
     SessionUsage usage =
         meta.sessions().plus(isNew ? 1 : 0, after.sizeBytes() - (isNew ? 0 : session.sizeBytes()));
-    if (usage.bytes() > Limits.SESSIONS_MAX_BYTES && usage.bytes() > meta.sessions().bytes()) {
+    if (exceeds(view, usage.bytes(), Limits.SESSIONS_MAX_BYTES)
+        && usage.bytes() > meta.sessions().bytes()) {
       return refused(
           Reason.LIMIT_REACHED,
           SESSION,

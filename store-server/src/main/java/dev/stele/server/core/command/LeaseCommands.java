@@ -144,6 +144,7 @@ public final class LeaseCommands {
       if (!isEtcdGrant() || !rights.hasOneTenant()) {
         rights.key(Access.WRITE, Leases.key(name), "name");
       }
+      rights.holder(name, holder, "holder");
     }
 
     @Override
@@ -285,6 +286,7 @@ public final class LeaseCommands {
       // A tenant rule is not enough for an etcd lease, because its holder names the tenant.
       rights.key(Access.WRITE, lease.key(), "lease");
       rights.lease(Access.WRITE, lease.name(), "lease");
+      rights.holder(lease.name(), to, "to");
     }
 
     @Override

@@ -2,14 +2,14 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Tenant.Quota;
-import dev.stele.server.core.auth.Tenants;
 import dev.stele.server.core.kind.Leases;
-import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.view.TenantAccounts;
+import dev.stele.server.core.view.TenantLeases;
 import dev.stele.server.core.view.View;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -44,26 +44,24 @@ final class TenantRules {
         .map(over -> new Refusal(Reason.LIMIT_REACHED, field, over.message(), over.details()));
   }
 
-  /** A tenant can revoke its etcd leases, so they must not hold the keys of others. */
+  /** Why {@code key} may not be bound to {@code lease}. */
   static Optional<Refusal> bondRefusal(View view, Key key, LeaseRef lease, String field) {
-    if (!view.meta().hasTenants() || !lease.name().startsWith(EtcdKeys.LEASE_PREFIX)) {
-      return Optional.empty();
-    }
-    Tenants tenants = view.permissions().tenants();
-    return view.fact(lease.key())
-        .map(tenants::ownerOf)
-        .filter(owner -> !owner.equals(tenants.ownerOf(key)))
-        .map(
-            owner ->
-                Refusal.of(
-                    Reason.FORBIDDEN,
-                    field,
-                    "lease "
-                        + lease.name()
-                        + " belongs to tenant "
-                        + owner
-                        + ", but "
-                        + key
-                        + " does not: use another lease"));
+    boolean isEnforced =
+        view.meta().hasTenants()
+            && (view.meta().featureLevel() < FeatureLevels.TENANT_LEASES
+                || view.permissions().isEnforced());
+    return isEnforced ? foreignKey(view, key, lease.name(), field) : Optional.empty();
+  }
+
+  /** The same in any mode. */
+  static Optional<Refusal> foreignKey(View view, Key key, String lease, String field) {
+    return TenantLeases.foreignKey(view, key, lease)
+        .map(why -> Refusal.of(Reason.FORBIDDEN, field, why));
+  }
+
+  /** Why the valid permission {@code fact} may not be put. */
+  static Optional<Refusal> definitionRefusal(View view, Fact fact, String field) {
+    return TenantLeases.foreignLease(view, fact)
+        .map(why -> Refusal.of(Reason.INVALID_FIELD, field, why));
   }
 }

@@ -85,5 +85,15 @@ public final class FeatureLevels {
   /** Deleted keys that a command passes over do not count against {@link Limits#ENTRY_ROWS}. */
   public static final int FREE_TOMBSTONES = 6;
 
+  /**
+   * Only a caller that may write a tenant can name it as an etcd lease's holder. A tenant gets no
+   * prefix with keys on another tenant's lease. Only the mode {@code enforce} keeps other keys off
+   * a tenant's lease.
+   */
+  public static final int TENANT_LEASES = 6;
+
+  /** Admins can open sessions and change permissions in a store that is full. */
+  public static final int ADMIN_RESERVE = 6;
+
   private FeatureLevels() {}
 }

@@ -145,6 +145,9 @@ public final class Limits {
   /** Approximate bytes of all client sessions with their replies. */
   public static final long SESSIONS_MAX_BYTES = 256L << 20;
 
+  /** From {@link FeatureLevels#ADMIN_RESERVE} on, admins may exceed both limits by this part. */
+  public static final int SESSIONS_ADMIN_PART = 100;
+
   /** How far a sequence number may be ahead of the session's acknowledged mark. */
   public static final int SESSION_WINDOW = 256;
 

@@ -7,6 +7,7 @@ import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
@@ -144,7 +145,8 @@ public final class AuthInterceptor implements ServerInterceptor {
     if (showsToken) {
       return recognise(admission, connection);
     }
-    boolean hasToken = headers.containsKey(Credentials.TOKEN);
+    // Go's etcd client sends its earlier token with Authenticate, which needs none.
+    boolean hasToken = role.get() != Role.ANYBODY && headers.containsKey(Credentials.TOKEN);
     return admit(
         hasToken ? admission.with(TokenCallers.unknowable()) : admission, connection.client());
   }
@@ -264,14 +266,15 @@ public final class AuthInterceptor implements ServerInterceptor {
       Admission<Q, R> admission, Source source, String why) {
     ServerCall<Q, R> call = admission.call();
     String unsure = why + ", unless this node is lagging, which it cannot verify: ";
-    if (!unconfirmed.tryTake()) {
+    Share share = new Share(source.caller().name(), false);
+    if (!unconfirmed.tryTake(share)) {
       return refuse(
           call, Reason.OVERLOADED, unsure + "too many denied calls are waiting for a quorum check");
     }
     return WaitingCall.after(
         readIndex
             .linearizable(Deadlines.ofThisCall(ticker))
-            .whenComplete((fresh, thrown) -> unconfirmed.giveBack()),
+            .whenComplete((fresh, thrown) -> unconfirmed.giveBack(share)),
         call,
         fresh ->
             fresh instanceof ReadIndex.Denied denied
@@ -314,8 +317,26 @@ public final class AuthInterceptor implements ServerInterceptor {
     }
     return connection
         .claim(
-            caller.name(), has -> accesses.beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has))
+            caller.name(),
+            has ->
+                accesses
+                    .beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has)
+                    .or(() -> beyondShare(connection, caller, rights, has)))
         .map(why -> Failure.of(Reason.LIMIT_REACHED, why));
+  }
+
+  /** Closes a connection beyond the caller's share, because it takes a slot even without calls. */
+  private Optional<String> beyondShare(
+      Connection connection, Principal caller, Rights rights, int has) {
+    Optional<String> why =
+        rights.isAdmin()
+            ? Optional.empty()
+            : connection.beyond(new Share(caller.name(), false), has);
+    if (why.isPresent()) {
+      accesses.denied(caller.name(), why.get());
+      connection.execute(connection::close);
+    }
+    return why;
   }
 
   /** Starts the call once its token has been resolved to a caller. */

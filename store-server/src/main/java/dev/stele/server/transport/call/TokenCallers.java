@@ -3,6 +3,7 @@ package dev.stele.server.transport.call;
 
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
@@ -140,7 +141,8 @@ public final class TokenCallers {
   private CompletableFuture<Check> check(
       AccessToken token, @Nullable SocketAddress from, long deadlineNanos) {
     // Unauthenticated callers must not crowd out reads that also wait for a quorum check.
-    if (!checks.tryTake()) {
+    Share share = new Share(host(from), false);
+    if (!checks.tryTake(share)) {
       return CompletableFuture.completedFuture(
           new Refused(Failure.of(Reason.OVERLOADED, "too many tokens are being checked")));
     }
@@ -150,9 +152,9 @@ public final class TokenCallers {
       return CompletableFuture.supplyAsync(() -> new Judged(judge(token), authRevision), thread)
           .thenCompose(judged -> confirmed(judged, token, from, deadlineNanos, thread))
           .exceptionally(TokenCallers::unexpected)
-          .whenComplete((shown, thrown) -> checks.giveBack());
+          .whenComplete((shown, thrown) -> checks.giveBack(share));
     } catch (RejectedExecutionException stopping) {
-      checks.giveBack();
+      checks.giveBack(share);
       return CompletableFuture.completedFuture(unexpected(stopping));
     }
   }
@@ -280,7 +282,8 @@ public final class TokenCallers {
     return Failure.of(Reason.UNAUTHENTICATED, told);
   }
 
-  private static String host(@Nullable SocketAddress from) {
+  /** The address of a caller without its port. */
+  public static String host(@Nullable SocketAddress from) {
     return from instanceof InetSocketAddress address ? address.getHostString() : "somewhere";
   }
 

@@ -3,6 +3,7 @@ package dev.stele.server.api.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
 import dev.stele.server.watch.WatcherName;
@@ -20,7 +21,7 @@ final class AppliedMetricsTest {
   private final AppliedMetrics metrics = new AppliedMetrics(meters, registry, revision::get);
 
   private Seat seat(String name) {
-    return (Seat) registry.open(new WatcherName(name, 1), Selector.ALL);
+    return (Seat) registry.open(new WatcherName(name, 1), Selector.ALL, Share.EXEMPT);
   }
 
   private Gauge row(String name) {

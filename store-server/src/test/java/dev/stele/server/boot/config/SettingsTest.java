@@ -82,6 +82,7 @@ final class SettingsTest {
         row("etcd.cert", List.of(""), List.of("a\0b")),
         row("etcd.key", List.of(""), List.of("a\0b")),
         row("etcd.client-ca", List.of(""), List.of("a\0b")),
+        row("etcd.client-cert-auth", List.of("true", "false"), List.of("yes", "")),
         row("web.listen", List.of("", "0.0.0.0:7404"), List.of("7404", "127.0.0.1:0")),
         row("web.hosts", List.of("", "a.example,b"), List.of("a:7404", "*", "a,,b")),
         row(

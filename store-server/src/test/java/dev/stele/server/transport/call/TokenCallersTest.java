@@ -10,6 +10,7 @@ import dev.stele.server.storage.MapStateStore;
 import dev.stele.server.transport.call.TokenCallers.Check;
 import dev.stele.server.transport.call.TokenCallers.Refused;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.net.InetSocketAddress;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,12 +61,16 @@ final class TokenCallersTest {
     TokenCallers callers =
         new TokenCallers(store, new Gate(), accesses, Clock.systemUTC(), Runnable::run);
     List<CompletableFuture<Check>> strangers = new ArrayList<>();
-    for (int i = 0; i < TokenCallers.CHECKS_MAX; i++) {
+    // One address's share of CHECKS_MAX.
+    int share = 872;
+    for (int i = 0; i < share; i++) {
       strangers.add(callers.caller("Bearer stele_" + i, null, 0));
     }
     assertThat(strangers).noneMatch(CompletableFuture::isDone);
     assertThat(reason(callers.caller("Bearer stele_more", null, 0))).isEqualTo(Reason.OVERLOADED);
-    assertThat(waiting).hasSize(TokenCallers.CHECKS_MAX);
+    assertThat(waiting).hasSize(share);
+    assertThat(callers.caller("Bearer stele_other", new InetSocketAddress("127.0.0.2", 1), 0))
+        .isNotDone();
     waiting.forEach(admission -> admission.complete(new ReadIndex.Admitted()));
     assertThat(strangers).allMatch(stranger -> reason(stranger) == Reason.UNAUTHENTICATED);
     assertThat(callers.caller("Bearer stele_more", null, 0)).isNotDone();

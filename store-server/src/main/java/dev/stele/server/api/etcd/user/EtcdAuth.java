@@ -67,9 +67,18 @@ public final class EtcdAuth {
 
   public RequestListener<AuthenticateRequest> authenticate(ResponseStream responses) {
     return new OneRequestCall<>(responses, runtime) {
+      private Runnable cancel = () -> {};
+
+      @Override
+      protected void ended() {
+        cancel.run();
+      }
+
       @Override
       protected void begin(AuthenticateRequest request) {
         Call call = step();
+        // Nothing is derived for a client that has given up.
+        cancel = call::cancel;
         run(
             () ->
                 EtcdLeader.then(
@@ -106,7 +115,7 @@ public final class EtcdAuth {
       return CallResult.now(tokens.inClear(connection.remoteAddress()));
     }
     return EtcdLeader.then(
-        token(call, request),
+        token(call, request, TokenCallers.host(connection.remoteAddress())),
         token ->
             tokens
                 .caller(token.headerValue(), connection.remoteAddress(), call.deadlineNanos())
@@ -114,12 +123,13 @@ public final class EtcdAuth {
   }
 
   /** An operator can store the hash of any token, whose text then is the password. */
-  private CompletableFuture<CallResult<AccessToken>> token(Call call, AuthenticateRequest request) {
+  private CompletableFuture<CallResult<AccessToken>> token(
+      Call call, AuthenticateRequest request, String host) {
     try (StateStore.Snapshot snapshot = context.store().snapshot()) {
       return AccessToken.of(request.getPassword())
           .filter(token -> snapshot.permissions().holder(token.sha256()).isPresent())
           .map(CallResult::<AccessToken>now)
-          .orElseGet(() -> passwords.token(call, request.getName(), request.getPassword()));
+          .orElseGet(() -> passwords.token(call, host, request.getName(), request.getPassword()));
     }
   }
 

@@ -5,18 +5,25 @@ import dev.stele.server.api.etcd.EtcdError;
 import dev.stele.server.api.etcd.EtcdErrors;
 import dev.stele.server.api.etcd.EtcdLeader;
 import dev.stele.server.common.WorkerThread;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Share;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.ServerContext;
 import dev.stele.tls.AccessToken;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
-import java.util.concurrent.ArrayBlockingQueue;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
@@ -37,21 +44,27 @@ public final class Passwords {
   private final ServerContext context;
 
   /** Anyone can send a password, so this takes one core at most. */
-  private final ThreadPoolExecutor thread =
-      new ThreadPoolExecutor(
-          0,
-          1,
-          1,
-          TimeUnit.SECONDS,
-          new ArrayBlockingQueue<>(MAX_QUEUED),
-          WorkerThread.named("stele-passwords"));
+  private final TurnQueue thread = new TurnQueue(MAX_QUEUED, WorkerThread.named("stele-passwords"));
+
+  /** Each user's last correct password, because Go's client logs in again before every stream. */
+  private final Map<String, Derived> known = new ConcurrentHashMap<>();
+
+  /** Keeps the digests in {@link #known} from being precomputed. */
+  private final String pepper = UUID.randomUUID().toString();
+
+  private record Derived(Bytes digest, AccessToken token) {}
 
   public Passwords(ServerContext context) {
     this.context = context;
   }
 
-  /** The token that {@code password} stands for. An access token stands for itself. */
-  CompletableFuture<CallResult<AccessToken>> token(Call call, String user, String password) {
+  /**
+   * The token that {@code password} stands for. An access token stands for itself.
+   *
+   * @param from the host or caller that asks
+   */
+  CompletableFuture<CallResult<AccessToken>> token(
+      Call call, String from, String user, String password) {
     if (TOKEN.matcher(password).matches()) {
       return CallResult.now(AccessToken.of(password).orElseThrow());
     }
@@ -59,15 +72,56 @@ public final class Passwords {
       return CallResult.now(EtcdError.AUTH_FAILED.failure());
     }
     String salt = context.store().meta().identity().orElseThrow().clusterId() + "/" + user;
+    Bytes digest = digest(salt, password);
+    Optional<AccessToken> recalled = recall(user, digest);
+    if (recalled.isPresent()) {
+      return CallResult.now(recalled.get());
+    }
     try {
       return CompletableFuture.supplyAsync(
           () ->
-              call.remainingNanos() <= 0 || thread.isShutdown()
+              call.cancelled() || call.remainingNanos() <= 0 || thread.isClosed()
                   ? new CallResult.Failed<>(EtcdError.TOO_MANY_REQUESTS.failure())
-                  : new CallResult.Given<>(derive(password, salt)),
-          thread);
+                  : new CallResult.Given<>(
+                      recall(user, digest)
+                          .orElseGet(() -> remember(user, digest, derive(password, salt)))),
+          task -> thread.execute(share(from, user), task));
     } catch (RejectedExecutionException full) {
       return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
+    }
+  }
+
+  /** A login has no caller yet. Invented user names count as one, or each would get a turn. */
+  private Share share(String from, String user) {
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      return new Share(from + " " + (snapshot.permissions().hasToken(user) ? user : ""), false);
+    }
+  }
+
+  private Optional<AccessToken> recall(String user, Bytes digest) {
+    return Optional.ofNullable(known.get(user))
+        .filter(last -> last.digest().equals(digest))
+        .map(Derived::token);
+  }
+
+  private AccessToken remember(String user, Bytes digest, AccessToken token) {
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      Permissions permissions = snapshot.permissions();
+      if (permissions.holder(token.sha256()).isPresent()) {
+        known.keySet().removeIf(name -> !permissions.hasToken(name));
+        known.put(user, new Derived(digest, token));
+      }
+    }
+    return token;
+  }
+
+  private Bytes digest(String salt, String password) {
+    try {
+      return Bytes.wrap(
+          MessageDigest.getInstance("SHA-256")
+              .digest((pepper + salt + "/" + password).getBytes(StandardCharsets.UTF_8)));
+    } catch (NoSuchAlgorithmException e) {
+      throw new LinkageError("every JDK has SHA-256", e);
     }
   }
 
@@ -80,7 +134,8 @@ public final class Passwords {
     if (password.isEmpty() || password.length() > MAX_CHARS) {
       throw EtcdErrors.invalid("a password must have 1 to " + MAX_CHARS + " characters");
     }
-    return EtcdLeader.then(token(call, user, password), token -> CallResult.now(token.sha256()));
+    return EtcdLeader.then(
+        token(call, call.caller().name(), user, password), token -> CallResult.now(token.sha256()));
   }
 
   private static AccessToken derive(String password, String salt) {
@@ -98,6 +153,6 @@ public final class Passwords {
   }
 
   public void close() {
-    thread.shutdown();
+    thread.close();
   }
 }
