@@ -4,6 +4,7 @@ package dev.stele.server.lease;
 import dev.stele.server.common.TimerQueue;
 import dev.stele.server.core.model.LeaseRef;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,41 +19,81 @@ import java.util.concurrent.TimeUnit;
  * nothing here, and each lease is checked at most once per TTL. Modified by one thread.
  */
 final class GrantedLeases {
+  /** The keys of both maps are those of {@link LongNames#id}, whose size is fixed. */
   private final Map<String, GrantedLease> byName = new ConcurrentHashMap<>();
-  private final Map<String, Integer> byCaller = new ConcurrentHashMap<>();
-  private final TimerQueue<GrantedLease> looks = new TimerQueue<>();
+
+  private final Map<String, Caller> byCaller = new ConcurrentHashMap<>();
+  private final LongNames names;
+  private TimerQueue<GrantedLease> looks = new TimerQueue<>();
+
+  /**
+   * @param names is cleared, and must not be used for other leases from now on
+   */
+  GrantedLeases(LongNames names) {
+    this.names = names;
+    names.clear();
+  }
 
   /** The held lease named {@code name}. Any thread. */
   Optional<GrantedLease> named(String name) {
-    return Optional.ofNullable(byName.get(name));
+    return Optional.ofNullable(byName.get(LongNames.id(name)));
   }
 
   /** The held lease with the name and token of {@code lease}. Any thread. */
   Optional<GrantedLease> find(LeaseRef lease) {
-    return named(lease.name()).filter(held -> held.lease().token() == lease.token());
+    return named(lease.name()).filter(held -> held.token == lease.token());
   }
 
   /** Whether {@code held} is still the current tenure of its lease. */
   boolean contains(GrantedLease held) {
-    return byName.get(held.lease().name()) == held;
+    return byName.get(held.id) == held;
   }
 
   boolean isHeld(String name) {
-    return byName.containsKey(name);
+    return named(name).isPresent();
   }
 
-  /** Adds a held lease. An earlier one of the same name must have been removed. */
-  void add(GrantedLease held, long lookAt) {
-    byName.put(held.lease().name(), held);
-    byCaller.merge(held.by(), 1, Integer::sum);
-    look(held, lookAt);
+  /** The name and token of {@code held}, which must not have been removed. */
+  LeaseRef lease(GrantedLease held) {
+    if (!contains(held)) {
+      throw new IllegalStateException("the lease with token " + held.token + " has ended");
+    }
+    return new LeaseRef(
+        held.longName == LongNames.NONE ? held.id : names.get(held.longName), held.token);
+  }
+
+  /**
+   * Adds a held lease, without a check. An earlier one of the same name must have been removed.
+   *
+   * @param deadline in the leader's {@link LeaseTime}
+   */
+  GrantedLease add(LeaseSource.Holding holding, long deadline) {
+    String name = holding.name();
+    Caller by = byCaller.computeIfAbsent(LongNames.id(holding.by()), Caller::new);
+    by.count(1);
+    GrantedLease held =
+        new GrantedLease(holding, LongNames.isLong(name) ? names.add(name) : LongNames.NONE, by);
+    held.deadline = deadline;
+    byName.put(held.id, held);
+    return held;
   }
 
   void remove(GrantedLease held) {
-    if (byName.remove(held.lease().name(), held)) {
-      byCaller.computeIfPresent(held.by(), (caller, has) -> has == 1 ? null : has - 1);
+    if (byName.remove(held.id, held)) {
+      names.remove(held.longName);
+      held.by.count(-1);
+      if (held.by.leases == 0) {
+        byCaller.remove(held.by.id);
+      }
     }
     looks.cancel(held);
+  }
+
+  /** Drops all leases, because a pending proposal may keep this object alive into the next term. */
+  void clear() {
+    byName.clear();
+    byCaller.clear();
+    looks = new TimerQueue<>();
   }
 
   /** Schedules the next check of {@code held}. */
@@ -70,17 +111,20 @@ final class GrantedLeases {
     return looks.pollDue(now);
   }
 
-  /** All held leases. */
-  List<GrantedLease> all() {
-    return new ArrayList<>(byName.values());
+  /** All held leases, as a view that allows removals during an iteration. */
+  Collection<GrantedLease> all() {
+    return byName.values();
   }
 
   /**
    * The number of leases that {@code caller} holds, excluding the lease {@code except}. Any thread.
    */
   int of(String caller, String except) {
-    int all = byCaller.getOrDefault(caller, 0);
-    return named(except).filter(held -> held.by().equals(caller)).isPresent() ? all - 1 : all;
+    Caller by = byCaller.get(LongNames.id(caller));
+    if (by == null) {
+      return 0;
+    }
+    return named(except).filter(held -> held.by == by).isPresent() ? by.leases - 1 : by.leases;
   }
 
   /** The number of held leases. Any thread. */
@@ -88,30 +132,44 @@ final class GrantedLeases {
     return byName.size();
   }
 
+  /** The caller whose quota some leases count against. */
+  private static final class Caller {
+    private final String id;
+    private volatile int leases;
+
+    Caller(String id) {
+      this.id = id;
+    }
+
+    @SuppressWarnings("NonAtomicVolatileUpdate") // by one thread
+    void count(int more) {
+      leases += more;
+    }
+  }
+
   /**
    * One tenure of a lease, with the deadline that the leader tracks for it. One thread writes;
    * other threads may read some fields.
    */
   static final class GrantedLease extends TimerQueue.Timer {
-    private final LeaseRef lease;
-    private final String by;
+    private final String id;
+    private final int longName;
+    private final long token;
+    private final Caller by;
     private final long ttlMillis;
-    private final RenewalList heldBack = new RenewalList();
     private volatile long deadline;
     private volatile boolean closing;
     private boolean endUnknown;
+    private boolean missing;
     private Checkpoint checkpoint = Checkpoint.NONE;
     private long checkpointAt;
 
-    /**
-     * @param by the caller whose quota it counts against; empty for none
-     * @param deadline in the leader's {@link LeaseTime}
-     */
-    GrantedLease(LeaseRef lease, String by, long ttlMillis, long deadline) {
-      this.lease = lease;
+    private GrantedLease(LeaseSource.Holding holding, int longName, Caller by) {
+      id = LongNames.id(holding.name());
+      token = holding.token();
+      ttlMillis = holding.ttlMillis();
+      this.longName = longName;
       this.by = by;
-      this.ttlMillis = ttlMillis;
-      this.deadline = deadline;
     }
 
     /** Whether the log contains a checkpoint of the remaining time. */
@@ -121,14 +179,6 @@ final class GrantedLeases {
       WRITTEN,
       /** It does, and a command that clears it was proposed. */
       CLEARING
-    }
-
-    LeaseRef lease() {
-      return lease;
-    }
-
-    String by() {
-      return by;
     }
 
     long ttlMillis() {
@@ -178,6 +228,15 @@ final class GrantedLeases {
       endUnknown = true;
     }
 
+    /** Whether the current reload has not found it in the store. */
+    boolean isMissing() {
+      return missing;
+    }
+
+    void missing(boolean isMissing) {
+      missing = isMissing;
+    }
+
     Checkpoint checkpoint() {
       return checkpoint;
     }
@@ -193,14 +252,6 @@ final class GrantedLeases {
 
     void checkpointAt(long at) {
       checkpointAt = at;
-    }
-
-    /**
-     * Confirmed renewals that are held back until the outcome of a proposed expiry or checkpoint
-     * clear is known.
-     */
-    RenewalList heldBack() {
-      return heldBack;
     }
   }
 

@@ -7,13 +7,15 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.GrantedLeases.GrantedLease;
+import dev.stele.server.lease.GrantedLeases.RenewalList;
 import dev.stele.server.lease.LeaseNotes.Loss;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Iterator;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -35,14 +37,14 @@ final class LeaderLeases {
   private final TermEffects effects;
   private final LeaseNotes notes;
 
-  private final GrantedLeases leases = new GrantedLeases();
+  private final GrantedLeases leases;
   private final LeaseRenewals leaseRenewals;
   private final LeaseExpirations expirations;
   private final LeaseCheckpoints checkpoints;
   private final LeaseWaitQueues queues;
 
-  /** Leases with renewals that wait for the outcome of a proposal. */
-  private final Set<GrantedLease> holdingBack = new LinkedHashSet<>();
+  /** Confirmed renewals that wait for the outcome of a proposed expiry or checkpoint clear. */
+  private final Map<GrantedLease, RenewalList> holdingBack = new LinkedHashMap<>();
 
   private long loadedRevision;
   private long scannedTicks;
@@ -59,13 +61,15 @@ final class LeaderLeases {
       LeaseTimings timings,
       LeaseSource source,
       TermEffects effects,
-      LeaseNotes notes) {
+      LeaseNotes notes,
+      LongNames names) {
     this.term = term;
     this.time = time;
     this.timings = timings;
     this.source = source;
     this.effects = effects;
     this.notes = notes;
+    leases = new GrantedLeases(names);
     leaseRenewals = new LeaseRenewals(term, effects, time, timings, this::roundConfirmed);
     expirations =
         new LeaseExpirations(
@@ -119,9 +123,13 @@ final class LeaderLeases {
     String name = change.key().name();
     if (change.row() instanceof Fact fact) {
       // The holder measures the TTL from before it sent the request, which was earlier than now.
-      grant(
-          new LeaseSource.Holding(
-              name, revision, Leases.record(fact).ttlMillis(), OptionalLong.empty(), fact.by()));
+      long now = time.now();
+      long ttlMillis = Leases.record(fact).ttlMillis();
+      schedule(
+          grant(
+              new LeaseSource.Holding(name, revision, ttlMillis, OptionalLong.empty(), fact.by()),
+              now),
+          now);
     } else {
       leases.named(name).ifPresent(held -> lost(held, loss(held)));
     }
@@ -136,54 +144,58 @@ final class LeaderLeases {
    * already known keep their deadlines.
    */
   void reload() {
-    LeaseSource.Loaded loaded = source.load();
-    // Read the clock only now: a lease may have been acquired while this thread waited for the
+    leases.all().forEach(held -> held.missing(true));
+    List<GrantedLease> added = new ArrayList<>();
+    long before = time.now();
+    loadedRevision =
+        source.load(
+            holding ->
+                leases
+                    .find(new LeaseRef(holding.name(), holding.token()))
+                    .ifPresentOrElse(
+                        held -> held.missing(false), () -> added.add(grant(holding, before))));
+    // The timers start only now: a lease may have been acquired while this thread waited for the
     // store.
     long now = time.now();
-    Set<GrantedLease> gone = new LinkedHashSet<>(leases.all());
-    for (LeaseSource.Holding holding : loaded.holdings()) {
-      leases
-          .find(new LeaseRef(holding.name(), holding.token()))
-          .ifPresentOrElse(gone::remove, () -> grant(holding, now));
+    for (GrantedLease held : added) {
+      held.extend(held.deadline() + (now - before));
+      schedule(held, now);
     }
-    for (GrantedLease held : gone) {
-      if (leases.contains(held)) {
+    for (GrantedLease held : leases.all()) {
+      if (held.isMissing()) {
         lost(held, loss(held));
       }
     }
-    loadedRevision = loaded.revision();
   }
 
-  private void grant(LeaseSource.Holding holding) {
-    grant(holding, time.now());
-  }
-
-  /**
-   * Starts the timer of a lease at {@code now}. The lease gets its full TTL, or the remaining time
-   * of a checkpoint.
-   */
-  private void grant(LeaseSource.Holding holding, long now) {
+  /** Gives a lease its full TTL from {@code now} on, or the remaining time of a checkpoint. */
+  private GrantedLease grant(LeaseSource.Holding holding, long now) {
     leases.named(holding.name()).ifPresent(this::replaced);
     long millis = holding.checkpointMillis().orElse(holding.ttlMillis());
-    LeaseRef lease = new LeaseRef(holding.name(), holding.token());
-    long deadline = now + TimeUnit.MILLISECONDS.toNanos(millis);
-    GrantedLease held = new GrantedLease(lease, holding.by(), holding.ttlMillis(), deadline);
-    checkpoints.renewed(held, now);
+    GrantedLease held = leases.add(holding, now + TimeUnit.MILLISECONDS.toNanos(millis));
     if (holding.checkpointMillis().isPresent()) {
       held.checkpoint(GrantedLease.Checkpoint.WRITTEN);
     }
-    leases.add(held, checkpoints.lookAt(held));
+    return held;
+  }
+
+  /** Schedules the first check of a lease that was granted at {@code now}. */
+  private void schedule(GrantedLease held, long now) {
+    checkpoints.renewed(held, now);
+    leases.look(held, checkpoints.lookAt(held));
   }
 
   private void replaced(GrantedLease held) {
+    Renewal answer = lost(leases.lease(held));
     leases.remove(held);
-    tellHeldBack(held, lost(held.lease()));
+    tellHeldBack(held, answer);
   }
 
   private void lost(GrantedLease held, Loss loss) {
+    LeaseRef lease = leases.lease(held);
     replaced(held);
-    notes.lost(held.lease(), loss);
-    queues.freed(held.lease().name());
+    notes.lost(lease, loss);
+    queues.freed(lease.name());
   }
 
   private static Renewal lost(LeaseRef lease) {
@@ -192,8 +204,12 @@ final class LeaderLeases {
   }
 
   private void tellHeldBack(GrantedLease held, Renewal answer) {
-    holdingBack.remove(held);
-    held.heldBack().takeAll().forEach(renewal -> effects.answer(renewal, answer));
+    takeHeldBack(held).forEach(renewal -> effects.answer(renewal, answer));
+  }
+
+  private List<PendingRenewal> takeHeldBack(GrantedLease held) {
+    RenewalList heldBack = holdingBack.remove(held);
+    return heldBack == null ? List.of() : heldBack.takeAll();
   }
 
   /**
@@ -234,8 +250,7 @@ final class LeaderLeases {
       }
       checkpoints.clear(held);
     }
-    held.heldBack().add(renewal);
-    holdingBack.add(held);
+    holdingBack.computeIfAbsent(held, lease -> new RenewalList()).add(renewal);
   }
 
   private void cleared(GrantedLease held) {
@@ -249,8 +264,7 @@ final class LeaderLeases {
   }
 
   private void reopened(GrantedLease held) {
-    holdingBack.remove(held);
-    held.heldBack().takeAll().forEach(leaseRenewals::add);
+    takeHeldBack(held).forEach(leaseRenewals::add);
     leases.look(held, checkpoints.lookAt(held));
   }
 
@@ -277,7 +291,7 @@ final class LeaderLeases {
     noteStall();
     leaseRenewals.scan();
     endHoldingBack();
-    checkpoints.scan(holdingBack);
+    checkpoints.scan(holdingBack.keySet());
     for (var next = leases.pollDue(now); next.isPresent(); next = leases.pollDue(now)) {
       look(next.get(), now);
     }
@@ -296,11 +310,11 @@ final class LeaderLeases {
   }
 
   private void endHoldingBack() {
-    Iterator<GrantedLease> all = holdingBack.iterator();
+    Iterator<RenewalList> all = holdingBack.values().iterator();
     while (all.hasNext()) {
-      GrantedLease held = all.next();
-      held.heldBack().takeLate(time.ticks()).forEach(late -> effects.answer(late, LEFT_OPEN));
-      if (held.heldBack().isEmpty()) {
+      RenewalList heldBack = all.next();
+      heldBack.takeLate(time.ticks()).forEach(late -> effects.answer(late, LEFT_OPEN));
+      if (heldBack.isEmpty()) {
         all.remove();
       }
     }
@@ -318,10 +332,11 @@ final class LeaderLeases {
   void end() {
     effects.end();
     leaseRenewals.end(NOT_LEADER);
-    for (GrantedLease held : List.copyOf(holdingBack)) {
+    for (GrantedLease held : List.copyOf(holdingBack.keySet())) {
       tellHeldBack(held, NOT_LEADER);
     }
     queues.end();
+    leases.clear();
     notes.ended(term);
   }
 }

@@ -144,7 +144,7 @@ final class LeaseCheckpoints {
       GrantedLease held, OptionalLong remainingMillis, Consumer<Proposal> outcome) {
     underWay++;
     effects.propose(
-        new CheckpointLease(term, held.lease(), remainingMillis),
+        new CheckpointLease(term, leases.lease(held), remainingMillis),
         time.ticks() + timings.proposeNanos(),
         proposal -> {
           underWay--;

@@ -62,7 +62,7 @@ final class LeaseExpirations {
     held.close();
     underWay++;
     effects.propose(
-        new ExpireLease(term, held.lease()),
+        new ExpireLease(term, leases.lease(held)),
         time.ticks() + timings.proposeNanos(),
         outcome -> decided(held, outcome));
   }
@@ -88,7 +88,7 @@ final class LeaseExpirations {
       ended.accept(held);
     } else if (outcome instanceof Unknown unknown) {
       if (!held.isEndUnknown()) {
-        notes.endUnknown(held.lease(), unknown.message());
+        notes.endUnknown(leases.lease(held), unknown.message());
       }
       held.setEndUnknown();
       leases.look(held, time.now() + timings.retryNanos());

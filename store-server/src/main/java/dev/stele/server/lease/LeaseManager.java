@@ -304,18 +304,17 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     }
 
     @Override
-    public Loaded load() {
+    public long load(Consumer<Holding> visitor) {
       try (StateStore.Snapshot snapshot = store.snapshot()) {
-        List<Holding> holdings = new ArrayList<>();
         snapshot.scan(
             Leases.ALL,
             row -> {
               if (row instanceof Fact fact) {
-                holdings.add(holding(fact, snapshot));
+                visitor.accept(holding(fact, snapshot));
               }
               return true;
             });
-        return new Loaded(snapshot.meta().revision(), holdings);
+        return snapshot.meta().revision();
       }
     }
 

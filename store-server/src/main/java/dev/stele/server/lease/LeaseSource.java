@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.Consumer;
 
 /** Where a leader loads the held leases from when it starts its timers. */
 @FunctionalInterface
 interface LeaseSource {
-  /** The leases that are held in the applied state of this node. */
-  Loaded load();
-
   /**
-   * @param revision of the state that was read
+   * Visits the leases that are held in the applied state of this node, one by one, because all of
+   * their names may not fit the heap. Returns the revision of that state.
    */
-  record Loaded(long revision, List<Holding> holdings) {}
+  long load(Consumer<Holding> visitor);
 
   /**
    * A held lease.

@@ -82,6 +82,10 @@ public final class Lessor {
   private final LeaseSource source;
   private final LeaseTimings timings;
   private final LeaseNotes notes;
+
+  /** Shared by all terms: direct memory that is dropped stays until a full collection. */
+  private final LongNames names = new LongNames();
+
   private volatile Optional<LeaderLeases> leaderLeases = Optional.empty();
   private boolean closed;
 
@@ -197,7 +201,7 @@ public final class Lessor {
     // Read the clock after the leadership state, so that everything an earlier leader acknowledged
     // was sent before this reading.
     LeaseTime time = new LeaseTime(ticker, timings);
-    leaderLeases = Optional.of(new LeaderLeases(term, time, timings, source, own, notes));
+    leaderLeases = Optional.of(new LeaderLeases(term, time, timings, source, own, notes, names));
   }
 
   private void endLeadership() {

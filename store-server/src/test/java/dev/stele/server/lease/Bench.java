@@ -75,10 +75,11 @@ final class Bench implements LeaseEffects, LeaseNotes {
     return new Leadership.Standing(role, term, Optional.empty(), leads && ready, 0, 0);
   }
 
-  private LeaseSource.Loaded load() {
+  private long load(Consumer<LeaseSource.Holding> visitor) {
     loads++;
     ticker.advanceMillis(loadMillis);
-    return new LeaseSource.Loaded(storedRevision, List.copyOf(stored));
+    List.copyOf(stored).forEach(visitor);
+    return storedRevision;
   }
 
   /** Puts a lease into the state before the Lessor starts. */

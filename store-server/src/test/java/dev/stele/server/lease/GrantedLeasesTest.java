@@ -3,17 +3,39 @@ package dev.stele.server.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.lease.GrantedLeases.GrantedLease;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 final class GrantedLeasesTest {
-  private final GrantedLeases leases = new GrantedLeases();
+  private final LongNames names = new LongNames();
+  private final GrantedLeases leases = new GrantedLeases(names);
 
   private GrantedLease add(String name, long token, String by) {
-    GrantedLease held = new GrantedLease(new LeaseRef(name, token), by, 1_000, 0);
-    leases.add(held, 0);
-    return held;
+    return leases.add(new LeaseSource.Holding(name, token, 1_000, OptionalLong.empty(), by), 0);
+  }
+
+  @Test
+  void namesOfEveryLengthSurviveReuseOfTheirMemory() {
+    Random random = new Random(1);
+    Map<String, GrantedLease> model = new HashMap<>();
+    for (int step = 1; step <= 50_000; step++) {
+      String name = (random.nextBoolean() ? "a" : "\u20ac") + "n".repeat(random.nextInt(478));
+      GrantedLease held = model.remove(name);
+      assertThat(leases.named(name)).isEqualTo(Optional.ofNullable(held));
+      if (held == null) {
+        model.put(name, add(name, step, name));
+      } else {
+        assertThat(leases.lease(held).name()).isEqualTo(name);
+        assertThat(leases.of(name, "")).isEqualTo(1);
+        leases.remove(held);
+      }
+    }
+    assertThat(names.capacityBytes()).isLessThanOrEqualTo(256 << 10);
   }
 
   @Test

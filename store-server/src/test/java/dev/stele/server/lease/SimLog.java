@@ -104,10 +104,10 @@ final class SimLog {
   }
 
   /** The leases that are held after the first {@code applied} entries. */
-  LeaseSource.Loaded loaded(int applied) {
+  Loaded loaded(int applied) {
     List<LeaseSource.Holding> held = new ArrayList<>(LEASES);
     if (applied == 0) {
-      return new LeaseSource.Loaded(0, held);
+      return new Loaded(0, held);
     }
     Entry last = committed.get(applied - 1);
     for (int lease = 0; lease < LEASES; lease++) {
@@ -118,7 +118,7 @@ final class SimLog {
                 name(lease), holding.token(), holding.ttlMillis(), holding.checkpointMillis()));
       }
     }
-    return new LeaseSource.Loaded(last.revisionAfter, held);
+    return new Loaded(last.revisionAfter, held);
   }
 
   /** Decides {@code entry}, whatever the present term is: commands only see the stamp. */
@@ -200,4 +200,7 @@ final class SimLog {
   private static Result refusal(Reason reason) {
     return Refusal.of(reason, "", "no");
   }
+
+  /** The leases that are held at {@code revision}. */
+  record Loaded(long revision, List<LeaseSource.Holding> holdings) {}
 }

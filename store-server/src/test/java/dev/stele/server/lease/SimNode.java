@@ -167,21 +167,20 @@ final class SimNode implements LeaseEffects, LeaseNotes {
     return standing;
   }
 
-  private LeaseSource.Loaded load() {
+  private long load(Consumer<LeaseSource.Holding> visitor) {
     if (world.oneIn(4)) {
       // Reading the store takes time, and more entries are committed meanwhile.
       world.runUntil(world.nowNanos() + world.between(1, 90));
       awaitPauses(0);
     }
-    LeaseSource.Loaded loaded = cluster.log.loaded(applied);
+    SimLog.Loaded loaded = cluster.log.loaded(applied);
     interrupt();
     // The Lessor times all of these from now on, even those that it learns of later.
     loaded.holdings().forEach(held -> cluster.judge.counted(this, held.token(), false));
-    if (mutant != Mutant.OLD_DEADLINES_ARE_KEPT && mutant != Mutant.CHECKPOINT_IS_IGNORED) {
-      return loaded;
-    }
-    return new LeaseSource.Loaded(
-        loaded.revision(), loaded.holdings().stream().map(this::spoil).toList());
+    boolean spoils =
+        mutant == Mutant.OLD_DEADLINES_ARE_KEPT || mutant == Mutant.CHECKPOINT_IS_IGNORED;
+    loaded.holdings().forEach(held -> visitor.accept(spoils ? spoil(held) : held));
+    return loaded.revision();
   }
 
   private LeaseSource.Holding spoil(LeaseSource.Holding holding) {
