@@ -20,6 +20,8 @@ public record Selector(List<String> kinds, KeyRange range, List<Bytes> prefixes)
   /** Every key. */
   public static final Selector ALL = range(KeyRange.ALL);
 
+  private static final long STRING_BYTES = 48;
+
   public Selector {
     kinds = List.copyOf(new TreeSet<>(kinds));
     if (!kinds.isEmpty() && !range.equals(KeyRange.ALL)) {
@@ -54,6 +56,12 @@ public record Selector(List<String> kinds, KeyRange range, List<Bytes> prefixes)
   /** This selector without its prefixes. It identifies a named watcher on nodes of any release. */
   Selector whole() {
     return narrowedTo(List.of());
+  }
+
+  /** The approximate heap of the kinds and the range. */
+  long sizeBytes() {
+    long bytes = (long) range.from().length() + range.to().map(Bytes::length).orElse(0);
+    return bytes + kinds.stream().mapToLong(kind -> STRING_BYTES + kind.length()).sum();
   }
 
   /** The selected ranges of keys, which don't overlap. */

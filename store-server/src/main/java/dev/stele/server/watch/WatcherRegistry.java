@@ -43,6 +43,8 @@ public final class WatcherRegistry implements NamedWatchers {
    */
   public static final int TEXTS_MAX_CHARS = 4 << 20;
 
+  private static final int SELECTOR_BYTES_PER_SLOT = 2 << 10;
+
   private final String node;
   private final long start;
   private final Ticker ticker;
@@ -105,14 +107,16 @@ public final class WatcherRegistry implements NamedWatchers {
                 name.name(),
                 name.incarnation()));
       }
-      if (before == null && !takeSlot(share)) {
+      Share owner = before == null ? share : before.share;
+      if (!resize(owner, before == null ? 0 : slots(before.selector), slots(selector))
+          && !(before == null && retire() && resize(owner, 0, slots(selector)))) {
         return new Turned(
             Reason.LIMIT_REACHED,
             share.exempt()
                 ? "this node already has the maximum of " + NAMES_MAX + " named watchers"
                 : share.refusal(NAMES_MAX, "named watchers"));
       }
-      chair = new WatcherSession(name, selector, before == null ? share : before.share);
+      chair = new WatcherSession(name, selector, owner);
       if (before == null) {
         names++;
       } else if (before.incarnation == name.incarnation()) {
@@ -127,8 +131,22 @@ public final class WatcherRegistry implements NamedWatchers {
     return chair;
   }
 
-  private boolean takeSlot(Share share) {
-    return slots.tryTake(share) || (retire() && slots.tryTake(share));
+  /** A selector outlives its watch and that watch's memory, so a large one takes more slots. */
+  private static int slots(Selector selector) {
+    return 1 + (int) (selector.sizeBytes() / SELECTOR_BYTES_PER_SLOT);
+  }
+
+  /** Changes the slots that a name holds, unless there are too few. */
+  private boolean resize(Share share, int from, int to) {
+    int held = from;
+    while (held < to && slots.tryTake(share)) {
+      held++;
+    }
+    boolean fits = held >= to;
+    for (; held > (fits ? to : from); held--) {
+      slots.giveBack(share);
+    }
+    return fits;
   }
 
   /** Forgets watchers that have been gone for too long. To be called regularly. */
@@ -258,7 +276,7 @@ public final class WatcherRegistry implements NamedWatchers {
     boolean isRetired(long now) {
       boolean retired = !connected && now - leftNanos >= RETENTION.toNanos();
       if (retired) {
-        slots.giveBack(share);
+        resize(share, slots(selector), 0);
         forgetRefusals(refusals);
       }
       return retired;

@@ -4,6 +4,8 @@ package dev.stele.server.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.auth.Share;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.watch.NamedWatchers.Opening;
 import dev.stele.server.watch.NamedWatchers.Seat;
@@ -227,6 +229,22 @@ final class WatcherRegistryTest {
     pass(WatcherRegistry.RETENTION.toNanos());
     assertThat(open("more", 1)).as("room that nobody swept yet").isInstanceOf(Seat.class);
     assertThat(registry.names()).hasSize(WatcherRegistry.NAMES_MAX).doesNotContain("last");
+  }
+
+  @Test
+  void selectorsThatOutliveTheirWatchesAreBounded() {
+    Selector wide = Selector.range(KeyRange.prefix(Bytes.utf8("k".repeat(4 << 10))));
+    for (int i = 0; i < WatcherRegistry.NAMES_MAX / 5; i++) {
+      ((Seat) registry.open(new WatcherName("w" + i, 1), wide, Share.EXEMPT)).close();
+    }
+    assertThat(registry.open(new WatcherName("more", 1), wide, Share.EXEMPT))
+        .isInstanceOfSatisfying(
+            Turned.class, turned -> assertThat(turned.reason()).isEqualTo(Reason.LIMIT_REACHED));
+    assertThat(registry.open(new WatcherName("w1", 2), wide, Share.EXEMPT))
+        .isInstanceOf(Seat.class);
+    pass(WatcherRegistry.RETENTION.toNanos());
+    assertThat(registry.open(new WatcherName("more", 1), wide, Share.EXEMPT))
+        .isInstanceOf(Seat.class);
   }
 
   @Test
