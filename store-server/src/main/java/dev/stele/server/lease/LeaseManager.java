@@ -306,7 +306,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     @Override
     public long load(Consumer<Holding> visitor) {
       try (StateStore.Snapshot snapshot = store.snapshot()) {
-        snapshot.scan(
+        snapshot.scanFacts(
             Leases.ALL,
             row -> {
               if (row instanceof Fact fact) {

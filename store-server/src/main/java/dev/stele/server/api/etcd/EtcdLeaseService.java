@@ -307,7 +307,7 @@ public final class EtcdLeaseService {
           LeaseLeasesResponse.Builder response =
               LeaseLeasesResponse.newBuilder().setHeader(headers.at(snapshot.meta().revision()));
           boolean seesAll = EtcdLeaseRights.ofAnyLease(snapshot, rights) != Verdict.REFUSED;
-          snapshot.scan(
+          snapshot.scanFacts(
               EtcdKeys.LEASES,
               row -> {
                 boolean isShown =

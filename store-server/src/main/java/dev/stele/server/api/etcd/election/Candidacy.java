@@ -64,8 +64,7 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
   abstract Failure lost();
 
   final void compete(ByteString name, long lease, ByteString value) {
-    Candidates candidates = Candidates.named(name);
-    setup.waiting().enter(this, candidates.range());
+    CandidateIndex candidates = setup.waiting().enter(this, Candidates.named(name));
     if (lease != EtcdKeys.NO_LEASE) {
       put(candidates, lease, value);
       return;
@@ -77,7 +76,7 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
         this::fail);
   }
 
-  private void put(Candidates candidates, long lease, ByteString value) {
+  private void put(CandidateIndex candidates, long lease, ByteString value) {
     if (isOver()) {
       return;
     }
@@ -99,7 +98,7 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
         });
   }
 
-  private void entered(Candidates candidates, KeyValue own) {
+  private void entered(CandidateIndex candidates, KeyValue own) {
     putting = false;
     toWithdraw = own.getVersion() == 1 ? own : null;
     responses.takeRequest().close();
@@ -115,7 +114,7 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
    */
   private record Place(long revision, Optional<Key> ahead) {}
 
-  private void check(Candidates candidates, KeyValue own) {
+  private void check(CandidateIndex candidates, KeyValue own) {
     if (isOver()) {
       return;
     }
@@ -133,18 +132,17 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
   }
 
   private Place place(
-      StateStore.Snapshot snapshot, Call call, Candidates candidates, KeyValue own) {
+      StateStore.Snapshot snapshot, Call call, CandidateIndex candidates, KeyValue own) {
     setup.reads().rights().requireRead(snapshot, call, candidates.range());
     if (snapshot.fact(Candidates.encode(own.getKey())).map(Fact::createRevision).orElse(0L)
         != own.getCreateRevision()) {
       throw new RefusedException(lost());
     }
     return new Place(
-        snapshot.meta().revision(),
-        candidates.lastBefore(Candidates.latest(snapshot), own.getCreateRevision()));
+        snapshot.meta().revision(), candidates.lastBefore(snapshot, own.getCreateRevision()));
   }
 
-  private void checked(Candidates candidates, KeyValue own, Place place) {
+  private void checked(CandidateIndex candidates, KeyValue own, Place place) {
     if (isOver()) {
       return;
     }

@@ -10,7 +10,6 @@ import dev.stele.server.api.etcd.EtcdError;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.EtcdKeys;
-import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
@@ -50,8 +49,8 @@ record Candidates(ByteString prefix) {
   }
 
   /** The candidate that has won. */
-  Optional<Fact> first(EtcdReader reader) {
-    return best(reader, Long.MAX_VALUE, Comparator.naturalOrder()).flatMap(reader::fact);
+  Optional<Key> first(EtcdReader reader) {
+    return best(reader, Long.MAX_VALUE, Comparator.naturalOrder());
   }
 
   /** The last candidate that came before {@code createRevision}. */

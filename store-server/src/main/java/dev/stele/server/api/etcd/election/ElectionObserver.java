@@ -40,13 +40,12 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
 
   @Override
   protected void begin(LeaderRequest request) {
-    Candidates candidates = Candidates.named(request.getName());
-    setup.waiting().enter(this, candidates.range());
+    CandidateIndex candidates = setup.waiting().enter(this, Candidates.named(request.getName()));
     responses.takeRequest().close();
     readSoon(candidates, NextChange.COMPACTED);
   }
 
-  private void readSoon(Candidates candidates, long revision) {
+  private void readSoon(CandidateIndex candidates, long revision) {
     nextRead = () -> read(candidates, revision);
     ready();
   }
@@ -63,7 +62,7 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
   /**
    * Reads at {@code revision}, so that no value is skipped. If that is compacted, reads the latest.
    */
-  private void read(Candidates candidates, long revision) {
+  private void read(CandidateIndex candidates, long revision) {
     Call call = step();
     boolean isLatest = revision == NextChange.COMPACTED;
     ReadConsistency consistency =
@@ -72,8 +71,7 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
         snapshot -> {
           setup.reads().rights().requireRead(snapshot, call, candidates.range());
           long at = revision > snapshot.meta().floor() ? revision : snapshot.meta().revision();
-          return new Standing(
-              at, candidates.first(snapshot.etcdBefore(Position.behind(at)).orElseThrow()));
+          return new Standing(at, candidates.first(snapshot, at));
         };
     run(
         () -> setup.reads().readPage(call, consistency, read),
@@ -82,7 +80,7 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
             setup.waiting().retryOrFail(this, failure, () -> readSoon(candidates, revision)));
   }
 
-  private void found(Candidates candidates, Standing standing) {
+  private void found(CandidateIndex candidates, Standing standing) {
     if (isOver()) {
       return;
     }

@@ -158,8 +158,10 @@ public final class EtcdElections {
             snapshot -> {
               setup.reads().rights().requireRead(snapshot, call, candidates.range());
               Fact leader =
-                  candidates
-                      .first(Candidates.latest(snapshot))
+                  setup
+                      .waiting()
+                      .index(candidates)
+                      .first(snapshot, snapshot.meta().revision())
                       .orElseThrow(() -> new RefusedException(NO_LEADER));
               return LeaderResponse.newBuilder()
                   .setHeader(setup.headers().at(snapshot.meta().revision()))

@@ -4,7 +4,6 @@ package dev.stele.server.api.etcd.election;
 import dev.stele.server.api.etcd.EtcdError;
 import dev.stele.server.api.etcd.EtcdStreams;
 import dev.stele.server.api.etcd.OneRequestCall;
-import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
@@ -12,6 +11,7 @@ import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -40,7 +40,8 @@ public final class WaitingCalls {
 
   private final ServerContext context;
   private final ScheduledExecutorService timer;
-  private final Set<OneRequestCall<?>> calls = ConcurrentHashMap.newKeySet();
+  private final Map<OneRequestCall<?>, Candidates> calls = new ConcurrentHashMap<>();
+  private final Map<Candidates, CandidateIndex> indexes = new ConcurrentHashMap<>();
 
   public WaitingCalls(ServerContext context, ScheduledExecutorService timer) {
     this.context = context;
@@ -50,20 +51,41 @@ public final class WaitingCalls {
   /**
    * Retains the memory of {@code call} until it {@link #leave}s, which may be after the call ends.
    *
+   * @return the index that the calls for these candidates share
    * @throws RefusedException if no memory is available
    */
-  void enter(OneRequestCall<?> call, KeyRange candidates) {
+  CandidateIndex enter(OneRequestCall<?> call, Candidates candidates) {
     Account memory = call.responses.memory();
-    long bytes = WAITER_BYTES + (long) COPIES_OF_NAME * candidates.from().length();
+    long bytes =
+        WAITER_BYTES
+            + CandidateIndex.BYTES_PER_CALL
+            + (long) COPIES_OF_NAME * candidates.range().from().length();
     if (!call.responses.keepOpen() || memory.tryReserve(Purpose.WATCH, bytes) == null) {
       throw new RefusedException(Failure.noMemory(memory));
     }
     memory.retain();
-    calls.add(call);
+    calls.put(call, candidates);
+    return indexes.compute(
+        candidates,
+        (name, known) -> {
+          CandidateIndex index = known != null ? known : new CandidateIndex(name);
+          index.enter();
+          return index;
+        });
+  }
+
+  /**
+   * The index of the calls that wait for {@code candidates}. If none waits, one that only scans.
+   */
+  CandidateIndex index(Candidates candidates) {
+    CandidateIndex shared = indexes.get(candidates);
+    return shared != null ? shared : new CandidateIndex(candidates);
   }
 
   void leave(OneRequestCall<?> call) {
-    if (calls.remove(call)) {
+    Candidates candidates = calls.remove(call);
+    if (candidates != null) {
+      indexes.computeIfPresent(candidates, (name, index) -> index.leave() ? index : null);
       call.responses.memory().close();
     }
   }
@@ -96,6 +118,6 @@ public final class WaitingCalls {
 
   /** Ends all calls: the node is stopping. */
   public void close() {
-    calls.forEach(call -> call.responses.fail(EtcdStreams.STOPPING));
+    calls.keySet().forEach(call -> call.responses.fail(EtcdStreams.STOPPING));
   }
 }
