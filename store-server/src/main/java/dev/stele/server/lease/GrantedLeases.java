@@ -181,6 +181,10 @@ final class GrantedLeases {
       CLEARING
     }
 
+    long token() {
+      return token;
+    }
+
     long ttlMillis() {
       return ttlMillis;
     }

@@ -164,6 +164,11 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   @Override
+  public OptionalLong token(String name) {
+    return lessor.token(name);
+  }
+
+  @Override
   public int heldBy(String caller, String except) {
     return lessor.heldBy(caller, except);
   }

@@ -47,6 +47,12 @@ public interface LeaseRequests {
   OptionalLong remainingMillis(LeaseRef lease);
 
   /**
+   * The token of the lease {@code name}, without reading the store, which may be ahead. Empty if
+   * this node is not the leader or knows no such lease.
+   */
+  OptionalLong token(String name);
+
+  /**
    * The leases that {@code caller} was the last to acquire or hand over, without the one called
    * {@code except}. 0 if this node is not the leader.
    */

@@ -69,7 +69,8 @@ import java.util.OptionalLong;
  * decides the write. Anything that a token can't guard is safe only while the holder is not paused,
  * and while its clock drifts by less than the margin.
  *
- * <p>One thread uses it, except for {@link #remainingMillis}, {@link #waiters} and {@link #held}.
+ * <p>One thread uses it, except for {@link #remainingMillis}, {@link #token}, {@link #waiters} and
+ * {@link #held}.
  */
 public final class Lessor {
   private static final Renewal NOT_LEADER =
@@ -165,6 +166,14 @@ public final class Lessor {
         .flatMap(leading -> leading.leases().find(lease).map(leading::remainingMillis).stream())
         .mapToLong(Long::longValue)
         .findFirst();
+  }
+
+  /** The token of the lease {@code name}. Empty if this node does not track it. */
+  OptionalLong token(String name) {
+    return leaderLeases
+        .flatMap(leading -> leading.leases().named(name))
+        .map(held -> OptionalLong.of(held.token()))
+        .orElse(OptionalLong.empty());
   }
 
   /** The number of callers that wait for {@code name}. */

@@ -62,6 +62,11 @@ final class ScriptedLeases implements LeaseRequests {
   }
 
   @Override
+  public OptionalLong token(String name) {
+    return OptionalLong.empty();
+  }
+
+  @Override
   public OptionalLong remainingMillis(LeaseRef lease) {
     Long millis = remaining.get(lease);
     return millis == null ? OptionalLong.empty() : OptionalLong.of(millis);

@@ -45,10 +45,10 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
-import java.util.function.Supplier;
 
 /**
  * Serves etcd's leases, which are Stele's leases under the names of {@link EtcdKeys#leaseName}.
@@ -198,29 +198,40 @@ public final class EtcdLeaseService {
             CallResult.now(renewed.toBuilder().setHeader(headers.current()).setID(id).build()));
   }
 
-  /** Tries the applied state first, which saves a quorum check. Only a success is final there. */
+  /**
+   * Tries the token that the lease manager knows first, which saves a read and a quorum check. Only
+   * a success is final there.
+   */
   private CompletableFuture<CallResult<LeaseKeepAliveResponse>> renew(Call call, long id) {
-    Supplier<CompletableFuture<CallResult<LeaseKeepAliveResponse>>> confirmed =
-        () -> reads.begin(call, LINEARIZABLE, snapshot -> renew(snapshot, call, id));
-    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
-      return EtcdLeader.then(
-          renew(snapshot, call, id),
-          first -> first.getTTL() > 0 ? CallResult.now(first) : confirmed.get());
-    } catch (RefusedException forbidden) {
-      return confirmed.get();
+    String name = EtcdKeys.leaseName(id);
+    // Before the snapshot, so that the rights are not checked against an earlier lease of this id.
+    OptionalLong token = context.leases().token(name);
+    if (token.isEmpty()) {
+      return renewConfirmed(call, id);
     }
+    LeaseRef lease = new LeaseRef(name, token.getAsLong());
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      reads.rights().requireRenewal(snapshot, call, lease);
+    } catch (RefusedException forbidden) {
+      return renewConfirmed(call, id);
+    }
+    return EtcdLeader.then(
+        renew(call, lease),
+        first -> first.getTTL() > 0 ? CallResult.now(first) : renewConfirmed(call, id));
   }
 
-  private CompletableFuture<CallResult<LeaseKeepAliveResponse>> renew(
-      StateStore.Snapshot snapshot, Call call, long id) {
-    return find(snapshot, call, id)
-        .map(
-            lease ->
-                context
-                    .leases()
-                    .renew(holding(lease), call.deadlineNanos())
-                    .thenApply(EtcdLeaseService::renewed))
-        .orElseGet(() -> CallResult.now(LeaseKeepAliveResponse.getDefaultInstance()));
+  private CompletableFuture<CallResult<LeaseKeepAliveResponse>> renewConfirmed(Call call, long id) {
+    return reads.begin(
+        call,
+        LINEARIZABLE,
+        snapshot ->
+            find(snapshot, call, id)
+                .map(lease -> renew(call, holding(lease)))
+                .orElseGet(() -> CallResult.now(LeaseKeepAliveResponse.getDefaultInstance())));
+  }
+
+  private CompletableFuture<CallResult<LeaseKeepAliveResponse>> renew(Call call, LeaseRef lease) {
+    return context.leases().renew(lease, call.deadlineNanos()).thenApply(EtcdLeaseService::renewed);
   }
 
   private static CallResult<LeaseKeepAliveResponse> renewed(Renewal renewal) {
