@@ -101,6 +101,7 @@ public final class NodeMain {
       case "fill" -> {
         MemoryBudget budget = Registrations.budget(node);
         filler = budget.open("filler");
+        filler.record(Purpose.RESPONSE, budget.shares().clients() / 8);
         yield filler.record(Purpose.REQUEST, budget.shares().clients() / 4 * 3) != null;
       }
       case "overdraft" -> {

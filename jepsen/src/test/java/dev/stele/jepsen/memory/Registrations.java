@@ -65,7 +65,9 @@ final class Registrations {
   /** What the clients' pool holds in large messages. */
   static long largeBytes(MemoryBudget budget) {
     synchronized (budget) {
-      return (Long) field(field(field(budget, "clients"), "large"), "used");
+      Object pool = field(budget, "clients");
+      return (Long) field(field(pool, "requests"), "used")
+          + (Long) field(field(pool, "responses"), "used");
     }
   }
 

@@ -64,7 +64,7 @@ public final class Account implements AutoCloseable {
   }
 
   /**
-   * Waits for {@code bytes}. The caller that holds least is served first.
+   * Waits for {@code bytes}. Waiting callers take turns.
    *
    * @param next runs on {@code executor} with the reservation, or with null after {@code timeout}
    *     or once the account is closed
@@ -122,6 +122,10 @@ public final class Account implements AutoCloseable {
 
   boolean resize(Reservation reservation, long bytes, boolean force) {
     return budget == null || budget.resize(reservation, bytes, force);
+  }
+
+  byte[] share(Reservation reservation, byte[] part) {
+    return budget == null ? part : budget.share(reservation, part);
   }
 
   void release(Reservation reservation) {

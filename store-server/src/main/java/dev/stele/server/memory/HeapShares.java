@@ -27,6 +27,14 @@ public record HeapShares(long heapBytes, boolean relay) {
     return heapBytes / (relay ? 2 : 3);
   }
 
+  /**
+   * How far connections and watches may extend the clients' pool, so that calls keep a quarter of
+   * it. A Java client with a lease and a watch has three connections.
+   */
+  public long moreConnections() {
+    return heapBytes / 2 - clients();
+  }
+
   /** Lease renewals and administration, once the clients' pool is full. */
   public long protectedCalls() {
     return heapBytes / 20;

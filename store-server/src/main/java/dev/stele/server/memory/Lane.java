@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.memory;
 
-import java.util.ArrayDeque;
+import dev.stele.server.common.FairQueue;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +15,10 @@ import org.jspecify.annotations.Nullable;
  * <p>A caller may hold at most a multiple of what is still free. Callers that want more than there
  * is therefore converge on equal shares, and some capacity always remains for a new one (Choudhury
  * and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
+ *
+ * <p>Waiting callers take turns. Whatever fits may overtake the waiter whose turn it is, so that a
+ * large one delays no small one. In a lane for large messages, the overtakers together hold at most
+ * a fifth, so that the waiter does not starve.
  *
  * <p>Guarded by the budget's lock.
  */
@@ -40,11 +42,15 @@ final class Lane {
   /** Only callers that hold something. */
   private final Map<String, Share> shares = new HashMap<>();
 
-  /** By caller, in the order in which they were last served. */
-  private final Map<String, Queue<Waiter>> waiting = new LinkedHashMap<>();
+  private final FairQueue<String, Waiter> waiting = new FairQueue<>();
 
-  /** The first waiter of the caller that holds least, as of the last change of the waiters. */
+  /** The waiter whose turn it is, as of the last change of the waiters. */
   private @Nullable Waiter next;
+
+  /** Whether to look for waiters that can overtake. That is too slow for every release. */
+  private boolean searchIsDue;
+
+  private long overtakingBytes;
 
   long used;
 
@@ -76,8 +82,18 @@ final class Lane {
     return share == null ? 0 : share.bytes;
   }
 
+  private boolean isLarge() {
+    return this == pool.requests || this == pool.responses;
+  }
+
+  /** Whether there is capacity, regardless of the waiters. */
   boolean fits(String caller, Purpose purpose, long bytes) {
-    long free = Math.min(capacity.getAsLong() - used, ceiling - pool.used) - bytes;
+    long most = capacity.getAsLong();
+    long free = Math.min(most - used, ceiling - pool.counted()) - bytes;
+    if (isLarge() && free < Math.min(2 * bytes, most / 5)) {
+      // Slow clients with messages of one size leave room for smaller ones.
+      return false;
+    }
     int times =
         switch (purpose) {
           case CALL -> TIMES_FREE_FOR_CALLS;
@@ -86,12 +102,23 @@ final class Lane {
         };
     long total = held(caller) + bytes;
     return total <= times * free
-        || (this == pool.small && total <= LIGHT_BYTES && pool.used + bytes <= pool.limit);
+        || (this == pool.small && total <= LIGHT_BYTES && pool.counted() + bytes <= pool.limit);
   }
 
-  /** Whether a waiter must be served before {@code caller}. Otherwise large requests starve. */
-  boolean hasWaiterBefore(String caller) {
-    return next != null && held(next.caller()) <= held(caller);
+  /** Whether a reservation may be granted now, ahead of any waiters. */
+  boolean admits(String caller, Purpose purpose, long bytes) {
+    return (!isOvertaking() || overtakingBytes + bytes <= capacity.getAsLong() / 5)
+        && fits(caller, purpose, bytes);
+  }
+
+  /** Whether a reservation that is granted now counts as overtaking. */
+  boolean isOvertaking() {
+    return next != null && isLarge();
+  }
+
+  void addOvertaking(long bytes) {
+    overtakingBytes += bytes;
+    searchIsDue |= bytes < 0;
   }
 
   boolean hasWaiters() {
@@ -119,54 +146,41 @@ final class Lane {
   }
 
   void enqueue(Waiter waiter) {
-    waiting.computeIfAbsent(waiter.caller(), caller -> new ArrayDeque<>(2)).add(waiter);
+    waiting.add(waiter.caller(), waiter);
     chooseNext();
   }
 
-  /** Removes and returns the next waiter if its reservation fits now. */
-  @Nullable Waiter pollGranted() {
-    Waiter first = next;
-    if (first == null || !fits(first.caller(), first.purpose(), first.bytes())) {
-      return null;
-    }
-    Queue<Waiter> own = waiting.remove(first.caller());
-    own.remove(first);
-    if (!own.isEmpty()) {
-      waiting.put(first.caller(), own);
-    }
+  /** Removes and returns the waiter whose turn it is, if its reservation fits now. */
+  @Nullable Waiter pollInTurn() {
+    return next != null && fits(next.caller(), next.purpose(), next.bytes()) ? take(next) : null;
+  }
+
+  /** Removes and returns a waiter that may overtake. */
+  @Nullable Waiter pollOvertaking() {
+    Waiter found =
+        searchIsDue ? waiting.peek(it -> admits(it.caller(), it.purpose(), it.bytes())) : null;
+    searchIsDue = found != null;
+    return found == null ? null : take(found);
+  }
+
+  private Waiter take(Waiter waiter) {
+    waiting.take(waiter.caller());
     chooseNext();
-    return first;
+    return waiter;
   }
 
   /** Moves the waiters that {@code isOver} selects to {@code removed}. Returns how many remain. */
   int expire(Predicate<Waiter> isOver, List<Waiter> removed) {
-    int remaining = 0;
-    for (Queue<Waiter> own : waiting.values()) {
-      own.removeIf(waiter -> isOver.test(waiter) && removed.add(waiter));
-      remaining += own.size();
-    }
-    waiting.values().removeIf(Queue::isEmpty);
+    waiting.removeIf(waiter -> isOver.test(waiter) && removed.add(waiter));
     chooseNext();
-    return remaining;
+    searchIsDue = true;
+    return waiting.size();
   }
 
   private void chooseNext() {
-    // A request that would not fit even into the empty lane must not block the others.
-    long others = pool.connections.used + pool.lasting.used;
-    long largest = Math.min(capacity.getAsLong(), ceiling - others) * TIMES_FREE / (TIMES_FREE + 1);
-    long least = Long.MAX_VALUE;
-    next = null;
-    for (Queue<Waiter> own : waiting.values()) {
-      Waiter first = own.element();
-      long held = held(first.caller());
-      if (held < least && first.bytes() <= largest) {
-        least = held;
-        next = first;
-      }
-      if (least == 0) {
-        return;
-      }
-    }
+    // A request that would not fit even into the empty lane must not hold back the others.
+    long largest = pool.largestFitting();
+    next = waiting.peek(waiter -> waiter.bytes() <= largest);
   }
 
   void addUsage(Map<String, Long> byCaller) {

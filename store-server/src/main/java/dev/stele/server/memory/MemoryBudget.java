@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,15 +23,19 @@ public final class MemoryBudget {
   /** How often {@link #sweep} must run. */
   public static final Duration SWEEP_INTERVAL = Duration.ofMillis(100);
 
+  /** The largest small reservation: a call with its first flow-control window. */
+  public static final int SMALL_BYTES = 20 << 10;
+
   private final HeapShares shares;
   private final Ticker ticker;
   private final Pool clients;
   private final Pool reserved;
-  private final Pool peers = new Pool(Long.MAX_VALUE / 8);
+  private final Pool peers = new Pool(Long.MAX_VALUE / 8, 0);
 
   /** The lanes in which reservations can wait. */
   private final List<Lane> queues;
 
+  private final SharedParts sharedParts = new SharedParts();
   private final LongAdder served = new LongAdder();
   private final RetryDelay retryDelay = new RetryDelay(served);
   final LongAdder clientRejections = new LongAdder();
@@ -41,9 +46,12 @@ public final class MemoryBudget {
   public MemoryBudget(HeapShares shares, Ticker ticker) {
     this.shares = shares;
     this.ticker = ticker;
-    clients = new Pool(shares.clients());
-    reserved = new Pool(shares.protectedCalls());
-    queues = List.of(clients.small, clients.large, reserved.small, reserved.large);
+    clients = new Pool(shares.clients(), shares.moreConnections());
+    reserved = new Pool(shares.protectedCalls(), 0);
+    queues =
+        Stream.of(clients, reserved)
+            .flatMap(pool -> Stream.of(pool.small, pool.requests, pool.responses))
+            .toList();
   }
 
   public HeapShares shares() {
@@ -67,7 +75,9 @@ public final class MemoryBudget {
   synchronized @Nullable Reservation reserve(
       Account account, Purpose purpose, long bytes, boolean force) {
     Lane lane = force ? recording(account, purpose, bytes) : admitting(account, purpose, bytes);
-    return lane == null ? null : grant(account, account.caller, lane, purpose, bytes);
+    return lane == null
+        ? null
+        : grant(account, account.caller, lane, purpose, bytes, !force && lane.isOvertaking());
   }
 
   synchronized boolean fits(Account account, Purpose purpose, long bytes) {
@@ -92,12 +102,13 @@ public final class MemoryBudget {
   }
 
   private Reservation grant(
-      Account account, String caller, Lane lane, Purpose purpose, long bytes) {
+      Account account, String caller, Lane lane, Purpose purpose, long bytes, boolean overtakes) {
     if (account.holders == 0) {
       return Reservation.NONE;
     }
     Reservation granted =
         new Reservation(account, lane.pool == peers ? Purpose.PEER : purpose, lane.open(caller));
+    granted.overtook = overtakes;
     granted.next = account.first;
     if (account.first != null) {
       account.first.previous = granted;
@@ -113,6 +124,9 @@ public final class MemoryBudget {
     reservation.bytes += bytes;
     share.bytes += bytes;
     share.lane.used += bytes;
+    if (reservation.overtook) {
+      share.lane.addOvertaking(bytes);
+    }
     share.lane.pool.used += bytes;
     share.lane.pool.of(reservation.purpose).bytes += bytes;
   }
@@ -169,6 +183,29 @@ public final class MemoryBudget {
     notifyWaiters(granted);
   }
 
+  /** See {@link Reservation#share}. */
+  byte[] share(Reservation holder, byte[] bytes) {
+    // Compared without the lock.
+    SharedParts.Part equal = sharedParts.find(bytes);
+    synchronized (this) {
+      if (holder.share == null) {
+        return bytes;
+      }
+      SharedParts.Part part = equal;
+      if (part == null || !part.join()) {
+        // The first holder's caller pays, even if its own call ends first.
+        Account payer = open(holder.account.caller);
+        payer.priority = holder.account.priority;
+        part = sharedParts.add(bytes, payer.record(holder.purpose, bytes.length));
+      }
+      if (holder.parts.isEmpty()) {
+        holder.parts = new ArrayList<>(1);
+      }
+      holder.parts.add(part);
+      return part.bytes;
+    }
+  }
+
   synchronized void retain(Account account) {
     if (account.holders > 0) {
       account.holders++;
@@ -208,6 +245,12 @@ public final class MemoryBudget {
     if (reservation.next != null) {
       reservation.next.previous = reservation.previous;
     }
+    for (SharedParts.Part part : reservation.parts) {
+      if (sharedParts.leave(part)) {
+        free(part.charge.account, part.charge);
+      }
+    }
+    reservation.parts = List.of();
     reservation.share = null;
     reservation.previous = null;
     reservation.next = null;
@@ -226,12 +269,19 @@ public final class MemoryBudget {
     }
     List<Runnable> notifications = new ArrayList<>();
     for (Lane lane : queues) {
-      for (Waiter next = lane.pollGranted(); next != null; next = lane.pollGranted()) {
-        Waiter waiter = next;
+      while (true) {
+        Waiter inTurn = lane.pollInTurn();
+        Waiter waiter = inTurn != null ? inTurn : lane.pollOvertaking();
+        if (waiter == null) {
+          break;
+        }
+        Account account = waiter.account();
+        boolean overtakes = inTurn == null && lane.isOvertaking();
         Reservation granted =
-            waiter.account().holders == 0
+            account.holders == 0
                 ? null
-                : grant(waiter.account(), waiter.caller(), lane, waiter.purpose(), waiter.bytes());
+                : grant(
+                    account, waiter.caller(), lane, waiter.purpose(), waiter.bytes(), overtakes);
         notifications.add(() -> waiter.complete(granted));
         waiting--;
       }
@@ -251,8 +301,7 @@ public final class MemoryBudget {
             lane.expire(it -> it.account().holders == 0 || now - it.deadlineNanos() >= 0, over);
       }
       granted = grantWaiters();
-      contended =
-          clients.small.hasWaiters() || clients.large.hasWaiters() || clients.small.isNearlyFull();
+      contended = clients.lanes.stream().anyMatch(Lane::hasWaiters) || clients.small.isNearlyFull();
     }
     over.forEach(waiter -> waiter.complete(null));
     notifyWaiters(granted);
@@ -269,7 +318,12 @@ public final class MemoryBudget {
   }
 
   synchronized boolean isOverdrawn() {
-    return clients.connections.used + clients.lasting.used > clients.limit / 4 * 3;
+    return clients.isOverdrawn();
+  }
+
+  /** The current size of the clients' pool. */
+  synchronized long clientsLimit() {
+    return clients.limit + clients.extension();
   }
 
   /** While {@code on}, clients get only connections and small calls. */

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class MemoryMonitor {
   private static final int FULL_PERCENT = 85;
 
-  /** Shedding ends by time, because a node that sheds load may not collect again for long. */
+  /** Shedding also ends by time, because a node that sheds load may not collect again for long. */
   static final Duration SHEDDING_TIME = Duration.ofSeconds(3);
 
   private static final int LOGGED_CALLERS = 5;
@@ -92,10 +92,10 @@ public final class MemoryMonitor {
       }
     }
     HeapShares shares = budget.shares();
-    limit("clients", shares.clients());
-    limit("protected", shares.protectedCalls() + shares.unflushedWrites());
+    limit("clients", budget::clientsLimit);
+    limit("protected", () -> shares.protectedCalls() + shares.unflushedWrites());
     // Events, schemas, and the open and closed segments of the Raft log.
-    limit("caches", 4 * shares.cache());
+    limit("caches", () -> 4 * shares.cache());
     rejections("clients", budget.clientRejections);
     rejections("protected", budget.protectedRejections);
   }
@@ -139,8 +139,8 @@ public final class MemoryMonitor {
         .register(meters);
   }
 
-  private void limit(String pool, long bytes) {
-    Gauge.builder("stele.memory.limit.bytes", () -> bytes)
+  private void limit(String pool, LongSupplier bytes) {
+    Gauge.builder("stele.memory.limit.bytes", bytes::getAsLong)
         .description("Size of each pool of the memory budget")
         .tag("pool", pool)
         .register(meters);
@@ -162,6 +162,8 @@ public final class MemoryMonitor {
       unaccountedBytes = Math.max(0, liveBytes - accounted);
       if (old.getMax() > 0 && liveBytes > old.getMax() / 100 * FULL_PERCENT) {
         shed(old);
+      } else {
+        sheddingEndNanos = ticker.nanos();
       }
     }
     if (shedding && ticker.nanos() - sheddingEndNanos >= 0) {

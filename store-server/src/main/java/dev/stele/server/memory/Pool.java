@@ -7,19 +7,19 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A limit that four lanes share, so that no class of use can exclude another: watches leave room
- * for connections, both leave room for calls, and large messages leave room for small ones. Guarded
- * by the budget's lock.
+ * A limit that five lanes share, so that no class of use can exclude another: watches leave room
+ * for connections, both leave room for calls, large messages leave room for small ones, and large
+ * requests and responses leave room for each other. Guarded by the budget's lock.
  */
 final class Pool {
-  /** The largest small reservation: a call with its first flow-control window. */
-  static final int SMALL_BYTES = 20 << 10;
-
   final long limit;
+  private final long extra;
+  private final long longLivedLimit;
   final Lane connections;
   final Lane lasting;
   final Lane small;
-  final Lane large;
+  final Lane requests;
+  final Lane responses;
   final List<Lane> lanes;
 
   private final Map<Purpose, Usage> usage = new EnumMap<>(Purpose.class);
@@ -35,16 +35,23 @@ final class Pool {
     int reservations;
   }
 
-  Pool(long limit) {
+  /**
+   * @param extra how far connections and watches may extend the limit, once they hold three
+   *     quarters of it
+   */
+  Pool(long limit, long extra) {
     for (Purpose purpose : Purpose.values()) {
       usage.put(purpose, new Usage());
     }
     this.limit = limit;
+    longLivedLimit = limit / 4 * 3 + extra;
+    this.extra = extra;
     connections = new Lane(this, limit, this::connectionsCapacity);
-    lasting = new Lane(this, limit / 8 * 7, this::lastingCapacity);
+    lasting = new Lane(this, limit / 32 * 31, this::lastingCapacity);
     small = new Lane(this, limit / 32 * 31, () -> leftForCalls() / 2);
-    large = new Lane(this, limit / 8 * 7, () -> shedding ? 0 : leftForCalls() / 4 * 3);
-    lanes = List.of(connections, lasting, small, large);
+    requests = new Lane(this, limit / 8 * 7, this::requestsCapacity);
+    responses = new Lane(this, limit / 8 * 7, this::responsesCapacity);
+    lanes = List.of(connections, lasting, small, requests, responses);
   }
 
   Usage of(Purpose purpose) {
@@ -52,30 +59,66 @@ final class Pool {
   }
 
   private long connectionsCapacity() {
-    return limit / 16 * 11 - lasting.used;
+    return longLivedLimit - lasting.used;
   }
 
   private long lastingCapacity() {
-    return shedding ? 0 : limit / 8 * 5 - connections.used;
+    return shedding ? 0 : Math.min(limit / 8 * 5, longLivedLimit - limit / 32 - connections.used);
+  }
+
+  private long requestsCapacity() {
+    return largeCapacity(responses);
+  }
+
+  private long responsesCapacity() {
+    return largeCapacity(requests);
+  }
+
+  private long largeCapacity(Lane other) {
+    long left = leftForCalls();
+    return shedding ? 0 : Math.min(left / 4 * 3, left / 8 * 7 - other.used);
+  }
+
+  /** The largest reservation that fits once all calls have ended. */
+  long largestFitting() {
+    long left = leftForCalls();
+    return Math.min(left / 4 * 3, left - limit / 8) / 5 * 4;
   }
 
   private long leftForCalls() {
-    return limit - connections.used - lasting.used;
+    return limit + extension() - longLived();
+  }
+
+  private long longLived() {
+    return connections.used + lasting.used;
+  }
+
+  /** The part of the extra memory that is in use. */
+  long extension() {
+    return Math.max(0, Math.min(extra, longLived() - limit / 4 * 3));
+  }
+
+  /** What counts against {@link #limit}. */
+  long counted() {
+    return used - extension();
+  }
+
+  boolean isOverdrawn() {
+    return longLived() > longLivedLimit + limit / 16;
   }
 
   Lane lane(Purpose purpose, long size) {
     return switch (purpose) {
       case CONNECTION -> connections;
       case STREAM, WATCH -> lasting;
-      case CALL, REQUEST, RESPONSE, BACKLOG, PEER -> size <= SMALL_BYTES ? small : large;
+      case CALL, REQUEST, PEER -> size <= MemoryBudget.SMALL_BYTES ? small : requests;
+      case RESPONSE, BACKLOG -> size <= MemoryBudget.SMALL_BYTES ? small : responses;
     };
   }
 
   /** The lane that admits the reservation now, or null. */
   @Nullable Lane admitting(String caller, Purpose purpose, long size) {
     Lane lane = lane(purpose, size);
-    return lane.fits(caller, purpose, size) && !(lane == large && lane.hasWaiterBefore(caller))
-        ? lane
-        : null;
+    return lane.admits(caller, purpose, size) ? lane : null;
   }
 }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /** One call. Thread-safe: the event loop may cancel it while other threads work on it. */
 public final class Call extends StageClock {
-  /** A longer wait for memory would delay the refusal too much. */
-  private static final Duration MEMORY_WAIT = Duration.ofSeconds(3);
+  /** Long enough for a burst of large calls to pass: a rejected one would only come back. */
+  private static final Duration MEMORY_WAIT = Duration.ofSeconds(30);
 
   private final Source source;
   private final Request request;

@@ -38,8 +38,11 @@ public record ApiSettings(
 
   private static final int CONNECTIONS_MIN = 1_024;
 
-  /** Direct memory is as large as the heap, and a slow client fills this much of it. */
-  private static final long BYTES_PER_CONNECTION = 64 << 10;
+  /**
+   * Connections with a stream each fill the memory budget a little earlier. This also bounds the
+   * read buffers in direct memory, which is as large as the heap.
+   */
+  private static final long BYTES_PER_CONNECTION = 24 << 10;
 
   public ApiSettings {
     atLeastOne("maxConnections", maxConnections);

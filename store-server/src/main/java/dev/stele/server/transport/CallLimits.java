@@ -11,21 +11,17 @@ public final class CallLimits {
   /** A response up to this size is covered by the reservation of its call. */
   public static final int FREE_RESPONSE_BYTES = 1 << 10;
 
-  /**
-   * A stream whose client reads nothing for this long is aborted if other calls need its memory.
-   */
+  /** A call whose client reads nothing for this long is aborted if other calls need memory. */
   public static final Duration STALL_TIME = Duration.ofSeconds(5);
 
-  /**
-   * How long a stream's request may wait for memory. Ending the stream costs more than that wait.
-   */
-  public static final Duration STREAM_MEMORY_WAIT = Duration.ofSeconds(30);
-
-  /** The timeout for a caller to send its request, measured from the headers. */
+  /** How long a client may send nothing of a request that is due. */
   public static final Duration REQUEST_TIME = Duration.ofSeconds(10);
 
-  /** The timeout for a caller to read the response, measured from the call's deadline. */
-  public static final Duration REPLY_TIME = Duration.ofSeconds(10);
+  /**
+   * How long a client may read nothing of a response. It is long because the node sees a slow
+   * reader's progress only in steps, such as half of its flow-control window.
+   */
+  public static final Duration REPLY_TIME = Duration.ofSeconds(60);
 
   private CallLimits() {}
 }

@@ -58,7 +58,7 @@ public final class ClientStats {
     counter.setOpaque(counter.getPlain() + more);
   }
 
-  void rejected() {
+  public void rejected() {
     rejected.incrementAndGet();
   }
 

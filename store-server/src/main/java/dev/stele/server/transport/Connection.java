@@ -10,7 +10,6 @@ import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Source;
-import dev.stele.server.transport.ConnectionLimiter.RefusalThrottle;
 import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -18,7 +17,6 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.MaxMessagesRecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.util.AttributeKey;
 import java.net.SocketAddress;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.RejectedExecutionException;
@@ -39,7 +37,6 @@ public final class Connection {
   private final ConnectionLimiter all;
   private final Account memory;
   private final Channel channel;
-  private final RefusalThrottle refusals = new RefusalThrottle();
   private final ClientStats stats = new ClientStats(Ticker.SYSTEM.nanos());
   private volatile Source client;
   private volatile Predicate<String> certifiesNode = id -> false;
@@ -55,12 +52,8 @@ public final class Connection {
    */
   private volatile @Nullable String caller;
 
-  /** Used only on the channel's event loop, like the next two fields. */
-  private boolean paused;
-
+  /** Used only on the channel's event loop. */
   private boolean held;
-
-  private long owedNanos;
 
   private volatile FairScheduler.@Nullable Share share;
 
@@ -313,54 +306,11 @@ public final class Connection {
   }
 
   /**
-   * Counts a rejected call. If a client causes many, reads from its connection pause briefly, so
-   * that its calls queue on the client side.
-   */
-  public void refused(long nowNanos) {
-    if (ofNode) {
-      return;
-    }
-    stats.rejected();
-    Duration pause = refusals.one(nowNanos);
-    if (!pause.isZero() && !channel.eventLoop().isShuttingDown()) {
-      channel.eventLoop().execute(() -> pause(channel, pause));
-    }
-  }
-
-  /** Runs on the event loop. Calls that were read before the pause may make it longer. */
-  private void pause(Channel own, Duration time) {
-    owedNanos = Math.max(owedNanos, time.toNanos());
-    if (!paused) {
-      paused = true;
-      readOrNot(own);
-      stayPaused(own);
-    }
-  }
-
-  private void stayPaused(Channel own) {
-    long nanos = owedNanos;
-    ScheduledFuture<?> unused =
-        own.eventLoop()
-            .schedule(
-                () -> {
-                  owedNanos -= nanos;
-                  if (owedNanos > 0) {
-                    stayPaused(own);
-                  } else {
-                    paused = false;
-                    readOrNot(own);
-                  }
-                },
-                nanos,
-                TimeUnit.NANOSECONDS);
-  }
-
-  /**
    * Applies backpressure: stops reading while the client does not read what is written, because
    * responses would pile up in memory. Runs on the event loop.
    */
   void readOrNot(Channel own) {
-    own.config().setAutoRead(own.isWritable() && !paused && !held);
+    own.config().setAutoRead(own.isWritable() && !held);
   }
 
   /** Stops or resumes reading, for a protocol without flow control. Runs on the event loop. */

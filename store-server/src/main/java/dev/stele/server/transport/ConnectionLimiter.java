@@ -273,46 +273,4 @@ public final class ConnectionLimiter {
       context.fireChannelWritabilityChanged();
     }
   }
-
-  /**
-   * Throttles reads from a connection that causes many rejections. A rejection is cheap, but a
-   * client that retries without backoff can cause any number of them, which delays the calls of all
-   * other clients. It is a token bucket with one token per rejection. Thread-safe.
-   */
-  public static final class RefusalThrottle {
-    /** The burst of rejections allowed without a pause. */
-    public static final int BURST = 200;
-
-    /** The sustained rejections per second allowed without a pause. */
-    public static final int PER_SECOND = 100;
-
-    /** The longest pause. It is shorter than any sensible keepalive timeout. */
-    public static final Duration LONGEST_PAUSE = Duration.ofSeconds(1);
-
-    private static final double NANOS_PER_TOKEN = 1e9 / PER_SECOND;
-
-    private double tokens = BURST;
-    private long lastNanos;
-    private boolean began;
-
-    /** Counts a rejection, and returns how long to pause reads from the connection. */
-    public synchronized Duration one(long nowNanos) {
-      if (began) {
-        tokens = Math.min(BURST, tokens + (nowNanos - lastNanos) / NANOS_PER_TOKEN);
-      }
-      began = true;
-      lastNanos = nowNanos;
-      tokens -= 1;
-      if (tokens >= 0) {
-        return Duration.ZERO;
-      }
-      long nanos = (long) (-tokens * NANOS_PER_TOKEN);
-      if (nanos > LONGEST_PAUSE.toNanos()) {
-        // Rejections that would exceed the longest pause are not counted.
-        tokens = -LONGEST_PAUSE.toNanos() / NANOS_PER_TOKEN;
-        return LONGEST_PAUSE;
-      }
-      return Duration.ofNanos(nanos);
-    }
-  }
 }

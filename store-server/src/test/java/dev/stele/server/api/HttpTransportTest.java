@@ -156,18 +156,66 @@ final class HttpTransportTest {
   }
 
   @Test
-  void aFloodOfResetsEndsTheConnection() throws IOException {
+  void aFloodOfResetsEndsTheConnectionOnlyWhileMemoryIsShort() throws IOException {
     try (FrameClient client = new FrameClient(port)) {
+      client.write(resets());
+      client.sync();
+    }
+    try (Account other = contend();
+        FrameClient client = new FrameClient(port)) {
       try {
-        client.write(
-            repeated(
-                4 * TransportLimits.RESETS_MAX,
-                i -> i % 2 == 0 ? call(i + 1, PUT) : frame(RESET, 0, i, new byte[] {0, 0, 0, 8})));
+        client.write(resets());
       } catch (SocketException alreadyClosed) {
         // What is expected below.
       }
       client.drain(false);
       awaitGauge("stele.api.calls", 0);
+    }
+  }
+
+  private static byte[] resets() {
+    return repeated(
+        4 * TransportLimits.RESETS_MAX,
+        i -> i % 2 == 0 ? call(i + 1, PUT) : frame(RESET, 0, i, new byte[] {0, 0, 0, 8}));
+  }
+
+  /** Another caller waits for memory until its account is closed. */
+  private Account contend() {
+    Account other = node.memory().open("other");
+    other.reserve(Purpose.REQUEST, 1L << 40, Duration.ofDays(1), Runnable::run, any -> {});
+    return other;
+  }
+
+  /** Sends the start of a put in two parts, each followed by a pause of nearly the timeout. */
+  private void trickle(FrameClient client, int stream, byte[] request) throws IOException {
+    client.write(call(stream, PUT));
+    for (int i = 0; i < 2; i++) {
+      client.write(frame(DATA, 0, stream, Arrays.copyOfRange(request, 6 * i, 6 * i + 6)));
+      client.sync();
+      pass(CallLimits.REQUEST_TIME.minusMillis(1));
+    }
+  }
+
+  @Test
+  void aRequestMayArriveAsSlowlyAsItLikes() throws IOException {
+    byte[] request = prefixed(put("desired/a").build().toByteArray());
+    try (FrameClient client = new FrameClient(port)) {
+      // A silent call, whose end shows that the connection's timer has run.
+      client.write(call(1, PUT));
+      trickle(client, 3, request);
+      assertThat(client.next(HEADERS).stream()).isEqualTo(1);
+      client.write(frame(DATA, END_STREAM, 3, Arrays.copyOfRange(request, 12, request.length)));
+      assertThat(client.next(DATA).stream()).isEqualTo(3);
+      assertThat(node.revision()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void aTrickleIsCutWhileOthersNeedMemory() throws IOException {
+    try (Account other = contend();
+        FrameClient client = new FrameClient(port)) {
+      trickle(client, 1, prefixed(new byte[100_000]));
+      assertThat(client.next(HEADERS).flags() & END_STREAM).isEqualTo(END_STREAM);
     }
   }
 
@@ -379,7 +427,7 @@ final class HttpTransportTest {
   }
 
   @Test
-  void stalledReaderHoldsOneChunkAndIsResetAfterTenSeconds() throws IOException {
+  void stalledReaderHoldsOneChunkAndIsReset() throws IOException {
     servePieces(4_000, -1);
     try (FrameClient client = new FrameClient(port)) {
       client.write(call(1, GET));
@@ -390,6 +438,29 @@ final class HttpTransportTest {
       assertThat(client.next(RESET).error()).isEqualTo(INTERNAL_ERROR);
       assertThat(produced).hasValue(1);
       awaitPiecesClosed();
+    }
+  }
+
+  @Test
+  void slowReaderOfOneChunkIsNotReset() throws IOException {
+    servePieces(2, -1);
+    try (FrameClient client = new FrameClient(port)) {
+      client.write(call(1, GET));
+      client.write(frame(DATA, END_STREAM, 1, prefixed(new byte[0])));
+      for (int left = 65_535; left > 0; ) {
+        left -= client.next(DATA).payload().length;
+      }
+      for (int witness = 3; witness <= 9; witness += 2) {
+        client.write(frame(WINDOW_UPDATE, 0, 0, new byte[] {0, 0, 0, 100}));
+        client.write(frame(WINDOW_UPDATE, 0, 1, new byte[] {0, 0, 0, 100}));
+        assertThat(client.next(DATA).payload()).hasSize(100);
+        // A silent call, whose end shows that the connection's timer has run.
+        client.write(call(witness, GET));
+        client.sync();
+        pass(CallLimits.REPLY_TIME.multipliedBy(2).dividedBy(5));
+        assertThat(client.next(HEADERS).stream()).isEqualTo(witness);
+      }
+      assertThat(closed).hasValue(0);
     }
   }
 

@@ -318,29 +318,17 @@ final class IntakeTest {
             .toByteArray());
   }
 
-  /** The node's ticker is stopped, so each rejection beyond the first 300 costs a second. */
+  /** The node's ticker is stopped, so no allowance of rejections would ever refill. */
   @Test
-  void manyRefusalsThrottleOnlyTheirConnection() {
+  void manyRefusalsDoNotSlowDownTheirConnection() {
     ManagedChannel nonsense = connection();
-    beRefused(nonsense, 400);
-
-    long began = System.nanoTime();
-    for (int i = 0; i < 3; i++) {
-      beRefused(nonsense, 1);
-    }
-    // A slow machine only adds to this.
-    assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(Duration.ofMillis(500));
-
-    // With the same pauses these would take minutes.
-    ManagedChannel other = connection();
     assertTimeoutPreemptively(
         Duration.ofMinutes(1),
         () -> {
-          for (int i = 0; i < 150; i++) {
-            beRefused(other, 1);
+          for (int i = 0; i < 500; i++) {
+            beRefused(nonsense, 1);
           }
         });
-    assertThat(node.facts().put(put("desired/a").build()).getRevision()).isPositive();
   }
 
   /** Makes that many calls without a request at once, and waits until all are refused. */

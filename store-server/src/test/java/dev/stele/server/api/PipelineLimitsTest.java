@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 import dev.stele.proto.v1.CallBatch;
 import dev.stele.proto.v1.GetRequest;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.transport.CallLimits;
 import io.grpc.ManagedChannel;
@@ -17,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -112,19 +114,20 @@ final class PipelineLimitsTest {
   }
 
   @Test
-  void largeCallBeyondTheShareIsRefusedAlone() {
+  void largeCallsBeyondTheShareWaitForEarlierOnes() {
     holdWrites();
     ExchangeCall stream = ExchangeCall.open(connection());
-    for (int id = 1; id <= 7; id++) {
+    for (int id = 1; id <= CALLS; id++) {
       stream.send(put(id, Requests.put("config/a").setBody(Requests.config(BODY_BYTES))));
     }
-    ExchangeCall.Told beyond = stream.next();
-    assertThat(beyond.id()).isEqualTo(7);
-    assertThat(beyond.refusal().reason()).isEqualTo(Reason.OVERLOADED);
-    assertThat(proposals).hasSize(6);
+    await().until(() -> gauge("stele.memory.waiting") == 1);
+    assertThat(proposals).hasSizeBetween(4, 8);
+
     node.log = node::apply;
-    stream.send(put(9, Requests.put("desired/a")));
-    assertThat(stream.next().answer().hasPut()).as("a small one has room").isTrue();
+    proposals.forEach(proposal -> proposal.complete(new Proposal.Unknown("not told")));
+
+    assertThat(Stream.generate(stream::next).limit(CALLS).filter(it -> it.answer().hasPut()))
+        .hasSize(CALLS - proposals.size());
     stream.close();
     await().untilAsserted(() -> assertThat(gauge("stele.api.calls")).isZero());
   }
@@ -145,32 +148,19 @@ final class PipelineLimitsTest {
   }
 
   @Test
-  void unreadResponsesAreBoundedAndFurtherReadsAreRefused() throws IOException {
+  void unreadResponsesAreBoundedAndFurtherReadsWait() throws IOException {
     try (TestNode wide = wide(2 * HEAP_BYTES)) {
       ExchangeCall stream = ExchangeCall.openUnread(wide.channel());
       stream.send(gets(1, UNREAD_CALLS));
-      await()
-          .untilAsserted(
-              () ->
-                  assertThat(
-                          wide.meters.find("stele.rejected").tag("reason", "OVERLOADED").counters())
-                      .isNotEmpty());
+      await().until(() -> wide.memory().waiting() > 0);
+      assertThat(wide.memory().usedBytes()).isLessThan(wide.memory().shares().clients());
+
       stream.readAll();
-      int given = 0;
+
       for (int i = 0; i < UNREAD_CALLS; i++) {
-        ExchangeCall.Told told = stream.next();
-        if (told.answer().hasGet()) {
-          given++;
-        } else {
-          assertThat(told.refusal().reason()).isEqualTo(Reason.OVERLOADED);
-        }
-      }
-      assertThat(given).isBetween(1, UNREAD_CALLS - 1);
-      // All that was held has been given back: as many as there is room for go at once.
-      stream.send(gets(1_000, 8));
-      for (int i = 0; i < 8; i++) {
         assertThat(stream.next().answer().hasGet()).isTrue();
       }
+      await().until(() -> wide.memory().clientBytes(Purpose.RESPONSE) == 0);
     }
   }
 

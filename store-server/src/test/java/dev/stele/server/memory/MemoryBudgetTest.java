@@ -7,8 +7,10 @@ import dev.stele.server.memory.Account.Priority;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.lang.management.MemoryUsage;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
@@ -77,18 +79,71 @@ final class MemoryBudgetTest {
   }
 
   @Test
-  void waiterThatHoldsLeastIsServedFirstAndIsNotOvertaken() {
-    Account hog = budget.open("hog");
-    List<Reservation> held = fill(hog, Purpose.REQUEST, MIB);
-    await("hog", hog, MIB);
+  void waiterIsOvertakenButDoesNotStarve() {
+    Queue<Reservation> held = new ArrayDeque<>(fill(budget.open("hog"), Purpose.REQUEST, MIB));
     await("large", budget.open("large"), 30 * MIB);
 
-    for (int i = 0; outcomes.isEmpty(); i++) {
-      held.get(i).close();
-      assertThat(outcomes.isEmpty() && hog.fits(Purpose.REQUEST, MIB)).isFalse();
+    int overtakers = 0;
+    for (int i = 0; outcomes.isEmpty() && i < 100; i++) {
+      held.remove().close();
+      List<Reservation> more = fill(budget.open("caller" + i), Purpose.REQUEST, MIB);
+      overtakers += outcomes.isEmpty() ? more.size() : 0;
+      held.addAll(more);
     }
 
-    assertThat(outcomes).first().isEqualTo("large granted");
+    assertThat(overtakers).isPositive();
+    assertThat(outcomes).containsExactly("large granted");
+  }
+
+  @Test
+  void slowClientsOfLargeMessagesDelayNeitherSmallerOnesNorTheOtherDirection() {
+    for (Purpose slow : List.of(Purpose.REQUEST, Purpose.BACKLOG)) {
+      MemoryBudget own = new MemoryBudget(HEAP, nanos::get);
+      for (int i = 0; i < 200; i++) {
+        own.open("slow" + i).reserve(slow, 1_400_000, WAIT, Runnable::run, any -> {});
+      }
+      assertThat(own.waiting()).isGreaterThan(100);
+      Account other = own.open("other");
+      assertThat(other.fits(slow, 500_000)).isTrue();
+      assertThat(other.fits(slow == Purpose.REQUEST ? Purpose.RESPONSE : Purpose.REQUEST, 6 * MIB))
+          .isTrue();
+    }
+  }
+
+  @Test
+  void threeThousandJavaClientsLeaveRoomForTheLargestUsualPut() {
+    for (int i = 0; i < 9_000; i++) {
+      Account connection = budget.open("connection" + i);
+      assertThat(connection.tryReserve(Purpose.CONNECTION, 8 << 10)).isNotNull();
+      assertThat(connection.tryReserve(Purpose.STREAM, 3_300)).isNotNull();
+      assertThat(i % 3 > 0 || connection.tryReserve(Purpose.WATCH, 1_200) != null).isTrue();
+    }
+    assertThat(budget.open("new").tryReserve(Purpose.REQUEST, 6 * MIB)).isNotNull();
+
+    for (Purpose purpose : Purpose.values()) {
+      IntStream.range(0, 20).forEach(i -> fill(budget.open(purpose + "-" + i), purpose, 4 << 10));
+    }
+    assertThat(budget.usedBytes()).isLessThanOrEqualTo(HEAP.heapBytes() / 2);
+  }
+
+  @Test
+  void equalPartsAreChargedOnceUntilTheirLastHolderEnds() {
+    Account first = budget.open("first");
+    Account second = budget.open("second");
+    byte[] value = new byte[100_000];
+    byte[] other = value.clone();
+    other[99_998] = 1;
+
+    assertThat(first.record(Purpose.RESPONSE, 0).share(value)).isSameAs(value);
+    assertThat(second.record(Purpose.RESPONSE, 0).share(value.clone())).isSameAs(value);
+    assertThat(first.record(Purpose.RESPONSE, 0).share(other)).isSameAs(other);
+    assertThat(budget.usedBytes()).isEqualTo(200_000);
+
+    first.close();
+    assertThat(budget.usedBytes()).isEqualTo(100_000);
+    second.close();
+    assertThat(budget.usedBytes()).isZero();
+    assertThat(budget.usageByCaller()).isEmpty();
   }
 
   @Test
@@ -177,6 +232,12 @@ final class MemoryBudgetTest {
     nanos.addAndGet(MemoryMonitor.SHEDDING_TIME.toNanos());
     monitor.check();
     assertThat(account.fits(Purpose.REQUEST, MIB)).isTrue();
+
+    live.set(181 * MIB);
+    monitor.check();
+    live.set(100 * MIB);
+    monitor.check();
+    assertThat(account.fits(Purpose.REQUEST, MIB)).as("after a collection with room").isTrue();
   }
 
   @Property(tries = 100, seed = "60")
@@ -212,7 +273,7 @@ final class MemoryBudgetTest {
           held.add(reserved == null ? Reservation.NONE : reserved);
         }
       }
-      assertThat(own.usedBytes()).isBetween(0L, HEAP.clients());
+      assertThat(own.usedBytes()).isBetween(0L, own.clientsLimit());
     }
     accounts.forEach(Account::close);
     own.sweep();

@@ -35,7 +35,6 @@ public abstract class OneRequestCall<Q extends Message> implements RequestListen
   public OneRequestCall(ResponseStream responses, CallRuntime runtime) {
     this.responses = responses;
     this.runtime = runtime;
-    responses.expireAt(runtime.ticker().nanos() + CallLimits.REQUEST_TIME.toNanos());
   }
 
   /** Starts to serve the call. May throw {@link RefusedException}. */
@@ -99,7 +98,6 @@ public abstract class OneRequestCall<Q extends Message> implements RequestListen
   @Override
   public final void request(Q request) {
     begun = true;
-    responses.expireNever();
     begin(request);
   }
 

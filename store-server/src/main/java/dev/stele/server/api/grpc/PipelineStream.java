@@ -13,6 +13,7 @@ import dev.stele.server.api.grpc.PipelinedCall.CallOutcome;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.ReadExecutor.ReadBatch;
@@ -111,10 +112,11 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   @Override
   public void request(CallBatch batch) {
     // From here on, each call is accounted separately.
-    HeldRequest held = responses.takeRequest();
-    held.close();
-    List<PipelinedCall> calls = register(batch);
-    reserve(calls, held.bytes(), batch.getSerializedSize());
+    List<PipelinedCall> calls;
+    try (HeldRequest held = responses.takeRequest()) {
+      calls = register(batch);
+      reserve(calls, held.bytes(), batch.getSerializedSize());
+    }
     responses.begin(calls.size());
     connection.stats().called(calls.size());
     for (int i = 0; i < batch.getCancelledCount(); i++) {
@@ -128,11 +130,17 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     responses.requestNext();
   }
 
-  /** Each call reserves its share of the message's memory, plus a copy for the log. */
+  /**
+   * Each call gets its share of the message's memory. The message has waited for that, so a large
+   * call is not refused now. A small one moves to the memory for small calls, which may be full.
+   */
   private void reserve(List<PipelinedCall> calls, long messageCost, int messageBytes) {
     for (PipelinedCall call : calls) {
-      long bytes = call.bytes() + call.bytes() * messageCost / Math.max(1, messageBytes);
-      call.reserved(memory().tryReserve(Purpose.CALL, CALL_BYTES + bytes));
+      long bytes = CALL_BYTES + call.bytes() * messageCost / Math.max(1, messageBytes);
+      call.reserved(
+          bytes > MemoryBudget.SMALL_BYTES
+              ? memory().record(Purpose.CALL, bytes)
+              : memory().tryReserve(Purpose.CALL, bytes));
     }
   }
 
@@ -206,6 +214,13 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     } else {
       call.refuse(Failure.noMemory(memory()));
     }
+  }
+
+  /** Serves a call again. Runs on the event loop. */
+  void serveAlone(PipelinedCall call) {
+    ReadBatch reads = service.newReadBatch();
+    serve(call, reads);
+    reads.start();
   }
 
   /** Signals that the response of {@code call} is ready. Callable from any thread. */

@@ -41,6 +41,8 @@ final class PipelinedCall
         CallTiming.Subject,
         AnswerBatchEncoder.Answered,
         BiConsumer<@Nullable CallResult<? extends Message>, @Nullable Throwable> {
+  /** A response up to this size is covered by the reservation of its call. */
+  private static final int FREE_BYTES = CallLimits.FREE_RESPONSE_BYTES / 4;
 
   private final PipelineStream stream;
   private final PipelineCall message;
@@ -60,6 +62,7 @@ final class PipelinedCall
   private @Nullable CallOutcome outcome;
 
   private long responseBytes;
+  private volatile boolean reservedAhead;
 
   /** The call that was answered before this one, on the stream's stack. */
   private @Nullable PipelinedCall next;
@@ -146,18 +149,54 @@ final class PipelinedCall
   @Override
   public void accept(@Nullable CallResult<? extends Message> answer, @Nullable Throwable thrown) {
     try (Account held = call.memory()) {
-      if (answered.compareAndSet(false, true)) {
+      boolean awaitsMemory =
+          !answered.get()
+              && answer instanceof CallResult.Given<? extends Message> given
+              && awaitsMemoryFor(given.message().getSerializedSize());
+      if (!awaitsMemory && answered.compareAndSet(false, true)) {
         answer(answer, thrown);
       }
       release();
     }
   }
 
+  /** If the response of a read does not fit, the read is repeated once that much is reserved. */
+  private boolean awaitsMemoryFor(int bytes) {
+    if (bytes <= FREE_BYTES || reservedAhead || !isRead()) {
+      return false;
+    }
+    reservedAhead = true;
+    Reservation reserved = call.memory().tryReserve(Purpose.RESPONSE, bytes);
+    if (reserved != null) {
+      responseMemory = reserved;
+      return false;
+    }
+    users.incrementAndGet();
+    call.memory()
+        .reserve(
+            Purpose.RESPONSE, bytes, call.memoryWait(), stream.connection()::execute, this::repeat);
+    return true;
+  }
+
+  private void repeat(@Nullable Reservation granted) {
+    if (granted == null) {
+      refuse(Failure.noMemory(call.memory()));
+    } else {
+      responseMemory = granted;
+      stream.serveAlone(this);
+    }
+    release();
+  }
+
+  private boolean isRead() {
+    return method.access() == Access.READ || call.isReadOnly();
+  }
+
   private void answer(@Nullable CallResult<? extends Message> answer, @Nullable Throwable thrown) {
     if (answer instanceof CallResult.Given<? extends Message> given) {
       given(given.message());
     } else if (answer instanceof CallResult.Passed<?> passed) {
-      hold(passed.message().length(), false);
+      hold(passed.message().length());
       end(new CallOutcome.Passed(method.answerField(), passed.message()), Status.Code.OK.name());
     } else if (answer instanceof CallResult.Failed<?> failed) {
       refused(failed.failure());
@@ -171,7 +210,7 @@ final class PipelinedCall
   private void given(Message response) {
     Bytes bare = Bytes.wrap(method.bare(response).toByteArray());
     boolean isRead = method.access() == Access.READ;
-    if (!hold(bare.length(), isRead || call.isReadOnly())) {
+    if (!hold(bare.length())) {
       refused(Failure.noMemory(call.memory()));
       return;
     }
@@ -181,17 +220,15 @@ final class PipelinedCall
   }
 
   /** A write reserved memory before it was proposed, and its caller must get the response. */
-  private boolean hold(long size, boolean mayRefuse) {
+  private boolean hold(long size) {
     responseBytes = size;
-    if (size <= CallLimits.FREE_RESPONSE_BYTES / 4) {
-      return true;
+    if (reservedAhead) {
+      return responseMemory.tryResize(size);
     }
-    Reservation reserved =
-        mayRefuse
-            ? call.memory().tryReserve(Purpose.RESPONSE, size)
-            : call.memory().record(Purpose.RESPONSE, size);
-    responseMemory = reserved == null ? Reservation.NONE : reserved;
-    return reserved != null;
+    if (size > FREE_BYTES) {
+      responseMemory = call.memory().record(Purpose.RESPONSE, size);
+    }
+    return true;
   }
 
   /** Refuses the call unless it was answered. */
@@ -218,7 +255,7 @@ final class PipelinedCall
   private void refused(com.google.rpc.Status details, Status.Code code, String reason) {
     stream.times().refused(reason);
     if (CallTimes.isRefusal(code)) {
-      stream.connection().refused(stream.runtime().ticker().nanos());
+      stream.connection().stats().rejected();
     }
     end(new CallOutcome.Refused(details), reason);
   }

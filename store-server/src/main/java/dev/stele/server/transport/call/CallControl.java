@@ -41,7 +41,10 @@ public interface CallControl {
   /** The largest response if responses cannot be sent in pieces, as in JSON; otherwise 0. */
   int wholeResponseMaxBytes();
 
-  /** Aborts the call at {@code nanos} on the node's ticker, unless that time is changed again. */
+  /**
+   * Aborts the call at {@code nanos} on the node's ticker, unless that time is changed again, or
+   * later if the client is still reading the response.
+   */
   void expireAt(long nanos);
 
   void expireNever();

@@ -50,7 +50,7 @@ public final class MetricsInterceptor implements ServerInterceptor {
               }
             }
             if (CallTimes.isRefusal(status.getCode())) {
-              Connection.of(getAttributes()).refused(ticker.nanos());
+              Connection.of(getAttributes()).stats().rejected();
             }
             super.close(status, trailers);
           }

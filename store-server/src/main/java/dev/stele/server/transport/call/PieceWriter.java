@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Sends a {@link ChunkedResponse}. A piece is read only when the client has consumed the previous
- * one and its memory is reserved. The call is aborted if the client takes longer than {@link
- * CallLimits#REPLY_TIME} for a piece. For JSON, the pieces are collected and sent together.
+ * one and its memory is reserved. The call is aborted if the client reads nothing for {@link
+ * CallLimits#REPLY_TIME}. For JSON, the pieces are collected and sent together.
  *
  * <p>Any thread may call its methods. Its state is confined to the connection's event loop.
  */

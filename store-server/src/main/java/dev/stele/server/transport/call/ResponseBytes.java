@@ -14,6 +14,8 @@ import java.util.List;
  * @param totalBytes of the whole response
  */
 public record ResponseBytes(List<Bytes> parts, int sizeBytes, int totalBytes) {
+  private static final int FRAGMENT_BYTES = 1 << 10;
+
   /** The transport sends these objects as they are. */
   static final MethodDescriptor.Marshaller<ResponseBytes> MARSHALLER =
       new MethodDescriptor.Marshaller<>() {
@@ -43,6 +45,11 @@ public record ResponseBytes(List<Bytes> parts, int sizeBytes, int totalBytes) {
       size += parts.get(i).length();
     }
     return size;
+  }
+
+  /** Whether the parts are so small on average that one copy of them all is cheaper to send. */
+  public boolean isFragmented() {
+    return sizeBytes / FRAGMENT_BYTES <= parts.size();
   }
 
   /** Copies the parts into one array, after {@code headroom} free bytes. */

@@ -78,7 +78,6 @@ public final class UnaryCall<Q extends Message, R extends Message>
       ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
     CallControl control = CallControl.KEY.get();
     long beganNanos = runtime.ticker().nanos();
-    control.expireAt(beganNanos + CallLimits.REQUEST_TIME.toNanos());
     // Requests two messages, to detect callers that send more than one.
     call.request(2);
     String traceparent = timing.traces() ? headers.get(PeerClient.TRACEPARENT) : null;
@@ -354,7 +353,8 @@ public final class UnaryCall<Q extends Message, R extends Message>
       PieceWriter started =
           new PieceWriter(grpc, control, runtime, call.source().credential(), pieces, this::sent);
       writer = started;
-      started.start(isRead() ? call.memoryWait() : Deadlines.MAX);
+      long leftNanos = call.readDeadlineNanos() - runtime.ticker().nanos();
+      started.start(isRead() ? Call.memoryWait(leftNanos) : Deadlines.MAX);
       call.onCancel(started::cancel);
     }
 

@@ -90,7 +90,9 @@ final class Dispatcher {
     for (Map.Entry<String, String> header : head.headers().entrySet()) {
       chars += header.getKey().length() + header.getValue().length();
     }
-    exchange.link.partialInput.parsed(chars);
+    if (!exchange.isHttp2()) {
+      exchange.link.partialInput.parsed(chars);
+    }
     exchange.headBytes = chars;
     exchange.link.connection.stats().userAgent(head.header("user-agent").orElse(""));
     try {

@@ -9,7 +9,6 @@ import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.call.CallControl;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
-import io.grpc.netty.shaded.io.netty.channel.ChannelOutboundBuffer;
 import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -115,13 +114,22 @@ abstract class Exchange {
 
   /** A number that changes when the client reads a part of an unwritten message. */
   long sentMarker() {
-    ChannelOutboundBuffer unsent = link.channel.unsafe().outboundBuffer();
-    return unsent == null ? 0 : unsent.currentProgress();
+    return link.sentMarker();
   }
 
   /** Whether the client has read none of the pending output for {@code time}. */
-  final boolean isStalledFor(Duration time) {
+  private boolean isStalledFor(Duration time) {
     return (finished || unwrittenParts > 0) && link.hasPassed(time, progressNanos);
+  }
+
+  /** Whether the client has stopped reading, while other calls need memory. */
+  final boolean blocksOthers() {
+    return isStalledFor(CallLimits.STALL_TIME) && memory.isContended();
+  }
+
+  /** Whether the client has recently read a part of the response. */
+  final boolean isBeingRead() {
+    return begun && !link.hasPassed(CallLimits.REPLY_TIME, progressNanos);
   }
 
   /** Whether the response can have trailers, which gRPC needs. */
@@ -291,7 +299,6 @@ abstract class Exchange {
   }
 
   final void onData(ByteBuf bytes) {
-    link.partialInput.parsed(bytes.readableBytes());
     if (listener == DISCARDING) {
       consumed(bytes.readableBytes());
     } else {
@@ -305,11 +312,11 @@ abstract class Exchange {
 
   final void tick() {
     long marker = sentMarker();
-    if (marker != lastSentMarker) {
-      lastSentMarker = marker;
+    if (marker != lastSentMarker && (finished || unwrittenParts > 0)) {
       progressNanos = link.nanos();
     }
-    if (finished && isStalledFor(CallLimits.REPLY_TIME)) {
+    lastSentMarker = marker;
+    if (finished && (isStalledFor(CallLimits.REPLY_TIME) || blocksOthers())) {
       reset();
     } else {
       listener.tick();

@@ -34,9 +34,6 @@ final class GrpcFormat implements CallFormat {
       Pattern.compile("application/grpc(\\+proto)?(;.*)?", Pattern.CASE_INSENSITIVE);
   private static final CharMatcher DIGITS = CharMatcher.inRange('0', '9');
 
-  /** A response is copied into one array unless its parts are this large on average. */
-  private static final int SHARED_PART_BYTES = 1 << 10;
-
   static final Map<String, String> OK = Map.of("grpc-status", "0");
 
   static final Map<String, String> HEADERS =
@@ -154,7 +151,7 @@ final class GrpcFormat implements CallFormat {
 
   private static ByteBuf buffer(ResponseBytes bytes, int headroom) {
     List<Bytes> parts = bytes.parts();
-    if (bytes.sizeBytes() / SHARED_PART_BYTES <= parts.size()) {
+    if (bytes.isFragmented()) {
       return Unpooled.wrappedBuffer(bytes.join(headroom));
     }
     byte[][] arrays = new byte[parts.size() + 1][];

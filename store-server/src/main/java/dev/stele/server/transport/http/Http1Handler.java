@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
 
 /** Serves the requests of one HTTP/1.1 connection, one at a time. */
 final class Http1Handler extends ChannelDuplexHandler {
-  /** A connection is closed if it takes this long to send the head of its next request. */
+  /** A connection is closed if it sends nothing of its next request for this long. */
   static final Duration IDLE = Duration.ofSeconds(60);
 
   /** Reads pause while this much of the body is buffered and not yet requested by the call. */
@@ -291,6 +291,10 @@ final class Http1Handler extends ChannelDuplexHandler {
         ReferenceCountUtil.release(bytes);
         return;
       }
+      if (!link.connection.budget().isContended()) {
+        // A slow head, or the rest of a body that is discarded, is still progress.
+        idleSinceNanos = link.nanos();
+      }
       undecoded.add((ByteBuf) bytes);
       advance();
     }
@@ -398,6 +402,7 @@ final class Http1Handler extends ChannelDuplexHandler {
       quietTicks = 0;
       awaitsContinue = false;
       unconsumed += content.content().readableBytes();
+      link.partialInput.parsed(content.content().readableBytes());
       onData(content.content());
       if (content instanceof LastHttpContent) {
         requestEnded = true;

@@ -67,6 +67,10 @@ final class Http2Handler extends Http2ConnectionHandler {
   /** Completes when the client has seen the first GOAWAY. Null until the connection closes. */
   private @Nullable Promise<Void> warned;
 
+  /** The sum of the client's updates of the connection's window. */
+  private long grantedToAll;
+
+  private long lastSentMarker;
   private int resets;
   private long resetsSinceNanos;
 
@@ -172,6 +176,11 @@ final class Http2Handler extends Http2ConnectionHandler {
     if (!dispatcher.servesHttp2()) {
       link.connection.close();
     }
+    if (!link.channel.isWritable() && link.sentMarker() != lastSentMarker) {
+      // A full connection is not read, and a ping would wait behind its data.
+      lastSentMarker = link.sentMarker();
+      keepAlives.heard(link.nanos());
+    }
     KeepAlives.Action action = keepAlives.check(link.nanos());
     if (action == KeepAlives.Action.PING) {
       ChannelFuture unused = encoder().writePing(context, false, 0, context.newPromise());
@@ -267,8 +276,8 @@ final class Http2Handler extends Http2ConnectionHandler {
   }
 
   /**
-   * Closes the connection of a client that resets streams, or has them reset, faster than any real
-   * one. Another node passes on the cancellations of all its clients, so it has no limit.
+   * Closes the connection of a client that keeps abandoning or breaking its streams. Another node
+   * passes on the cancellations of all its clients, so it has no limit.
    */
   private void countReset(ChannelHandlerContext context) {
     if (link.hasPassed(TransportLimits.RESETS_WINDOW, resetsSinceNanos)) {
@@ -308,7 +317,7 @@ final class Http2Handler extends Http2ConnectionHandler {
   private final class Frames extends Http2FrameAdapter {
     private void heard() {
       keepAlives.heard(link.nanos());
-      link.partialInput.parsed(FRAME_HEADER_BYTES);
+      link.partialInput.remaining(actualReadableBytes());
     }
 
     @Override
@@ -337,7 +346,6 @@ final class Http2Handler extends Http2ConnectionHandler {
       heard();
       StreamExchange exchange = exchange(streamId);
       if (exchange == null) {
-        link.partialInput.parsed(data.readableBytes());
         return data.readableBytes() + padding;
       }
       exchange.onData(data.slice());
@@ -349,11 +357,15 @@ final class Http2Handler extends Http2ConnectionHandler {
 
     @Override
     public void onRstStreamRead(ChannelHandlerContext context, int streamId, long error) {
+      heard();
       StreamExchange exchange = exchange(streamId);
       if (exchange != null) {
         exchange.resetByClient = true;
+        // Cancelling is ordinary, and costs no more than calling, until memory is short.
+        if (!exchange.hasBegun() && exchange.memory.isContended()) {
+          countReset(context);
+        }
       }
-      countReset(context);
     }
 
     @Override
@@ -394,6 +406,8 @@ final class Http2Handler extends Http2ConnectionHandler {
       StreamExchange exchange = exchange(streamId);
       if (exchange != null) {
         exchange.granted += increment;
+      } else if (streamId == 0) {
+        grantedToAll += increment;
       }
     }
   }
@@ -421,7 +435,12 @@ final class Http2Handler extends Http2ConnectionHandler {
 
     @Override
     long sentMarker() {
-      return granted - encoder().flowController().windowSize(stream);
+      Http2RemoteFlowController windows = encoder().flowController();
+      int window = windows.windowSize(stream);
+      // A stream with an open window only waits for its share of the connection.
+      return window <= 0
+          ? granted - window
+          : grantedToAll - windows.windowSize(connection().connectionStream()) + link.sentMarker();
     }
 
     @Override

@@ -10,8 +10,8 @@ import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.Failure;
-import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.TransportLimits;
 import dev.stele.server.transport.call.CallControl;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.RequestBytes;
@@ -28,6 +28,7 @@ import io.grpc.ServerMethodDefinition;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -47,6 +48,12 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
 
   /** Reflection's handler reserves nothing, and responds with descriptors of about this size. */
   private static final int REFLECTION_RESPONSE_BYTES = 64 << 10;
+
+  /** From this size on, equal parts of all responses are kept and charged once. */
+  private static final int SHARED_PART_BYTES = 64 << 10;
+
+  /** What a slow client's connection has copied of a shared part. */
+  private static final int SOCKET_BYTES = TransportLimits.WRITE_BUFFERS.high();
 
   private static final long NEVER = Long.MIN_VALUE;
 
@@ -195,14 +202,33 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
             ? encoded
             : ResponseBytes.of(List.of(Bytes.wrap(((Message) message).toByteArray())));
     int size = bytes.sizeBytes();
-    Reservation held = exchange.memory.record(responsePurpose(), responseCost(size));
+    int shared = sharedBytes(bytes);
+    int own = shared == 0 ? size : size - shared + SOCKET_BYTES;
+    Reservation held = exchange.memory.record(responsePurpose(), responseCost(own));
+    ResponseBytes kept = shared == 0 ? bytes : share(bytes, held);
     unwritten.addAndGet(size + MESSAGE_OVERHEAD_BYTES);
     link.execute(
         () -> {
           if (!over) {
-            format.send(bytes, held, () -> taken(size + MESSAGE_OVERHEAD_BYTES));
+            format.send(kept, held, () -> taken(size + MESSAGE_OVERHEAD_BYTES));
           }
         });
+  }
+
+  /** The size of the large parts that reach the socket without a copy of their own. */
+  private int sharedBytes(ResponseBytes bytes) {
+    if (bytes.sizeBytes() < SHARED_PART_BYTES || format.isText() || bytes.isFragmented()) {
+      return 0;
+    }
+    return bytes.parts().stream().mapToInt(Bytes::length).filter(n -> n >= SHARED_PART_BYTES).sum();
+  }
+
+  private static ResponseBytes share(ResponseBytes bytes, Reservation held) {
+    List<Bytes> parts = new ArrayList<>(bytes.parts());
+    parts.replaceAll(
+        part ->
+            part.length() < SHARED_PART_BYTES ? part : Bytes.wrap(held.share(part.unsafeArray())));
+    return new ResponseBytes(parts, bytes.sizeBytes(), bytes.totalBytes());
   }
 
   private void taken(int bytes) {
@@ -313,19 +339,14 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
   }
 
   /**
-   * Aborts the call if the client is too slow. A stream may stall until other calls need its
-   * memory.
+   * Aborts the call if its client has stopped reading. Unless it has expired, it may stall until
+   * other calls need its memory.
    */
   private void checkClient() {
     long expires = expiresNanos;
-    if (expires != NEVER && link.nanos() - expires >= 0) {
-      fail(
-          Failure.of(
-              Reason.OUTCOME_UNKNOWN,
-              "the client took too long to send its request or to read the response"));
-    } else if (!method.getType().serverSendsOneMessage()
-        && exchange.isStalledFor(CallLimits.STALL_TIME)
-        && exchange.memory.isContended()) {
+    if (expires != NEVER && link.nanos() - expires >= 0 && !exchange.isBeingRead()) {
+      fail(Failure.of(Reason.OUTCOME_UNKNOWN, "the call timed out, or its client stopped reading"));
+    } else if (exchange.blocksOthers()) {
       if (responsePurpose() == Purpose.BACKLOG) {
         link.runtime.watchCut();
       }
@@ -369,10 +390,8 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
     @Override
     public Duration memoryWait() {
       Deadline deadline = context.getDeadline();
-      return isStream
-          ? CallLimits.STREAM_MEMORY_WAIT
-          : Call.memoryWait(
-              deadline == null ? Long.MAX_VALUE : deadline.timeRemaining(TimeUnit.NANOSECONDS));
+      return Call.memoryWait(
+          deadline == null ? Long.MAX_VALUE : deadline.timeRemaining(TimeUnit.NANOSECONDS));
     }
 
     @Override

@@ -5,7 +5,11 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.transport.Connection;
 import io.grpc.Attributes;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelException;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOutboundBuffer;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollTcpInfo;
 import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
@@ -24,6 +28,8 @@ final class Link {
   final Attributes attributes;
 
   private boolean flushIsDue;
+  private long millisSinceSent;
+  private long kernelSends;
 
   Link(Channel channel, HttpRuntime runtime) {
     this.channel = channel;
@@ -74,6 +80,7 @@ final class Link {
     Runnable unlessWaiting =
         () -> {
           if (!connection.isWaiting()) {
+            checkSocket();
             check.run();
           }
         };
@@ -83,6 +90,35 @@ final class Link {
             .scheduleWithFixedDelay(unlessWaiting, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     ChannelFuture unused = channel.closeFuture().addListener(closed -> timer.cancel(false));
     return timer;
+  }
+
+  /**
+   * The kernel accepts more output only after a third of its buffer, which may be megabytes, has
+   * left. Until then, only its own statistics show that a slow client is reading.
+   */
+  private void checkSocket() {
+    if (channel.isWritable()
+        || !channel.isActive()
+        || !(channel instanceof EpollSocketChannel tcp)) {
+      return;
+    }
+    try {
+      EpollTcpInfo info = tcp.tcpInfo();
+      if (info.lastDataSent() < millisSinceSent + TICK_MILLIS / 2
+          && info.lastDataSent() != millisSinceSent
+          && info.retransmits() == 0) {
+        kernelSends++;
+      }
+      millisSinceSent = info.lastDataSent();
+    } catch (ChannelException unsupported) {
+      // Progress then shows in larger steps.
+    }
+  }
+
+  /** A number that changes when the client reads from a full socket. */
+  long sentMarker() {
+    ChannelOutboundBuffer unsent = channel.unsafe().outboundBuffer();
+    return (kernelSends << Integer.SIZE) + (unsent == null ? 0 : unsent.currentProgress());
   }
 
   /** Flushes after the tasks that are queued now, so that their writes share a system call. */
@@ -97,10 +133,10 @@ final class Link {
     }
   }
 
-  /** Counts a rejected request, and slows down a client that causes many. */
+  /** Counts a rejected request. */
   void rejected(Reason reason) {
     runtime.rejected(reason);
-    connection.refused(nanos());
+    connection.stats().rejected();
   }
 
   /** Closes the connection at once, and drops what is not written yet. */

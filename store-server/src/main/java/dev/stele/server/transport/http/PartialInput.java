@@ -37,6 +37,11 @@ final class PartialInput extends ChannelInboundHandlerAdapter {
     unparsed = Math.max(0, Math.min(unparsed, lastRead) - bytes);
   }
 
+  /** The decoder has passed on a frame, and keeps {@code bytes} that follow it. */
+  void remaining(int bytes) {
+    unparsed = bytes;
+  }
+
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
     if (message instanceof ByteBuf bytes) {

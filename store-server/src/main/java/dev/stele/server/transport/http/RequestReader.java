@@ -34,8 +34,8 @@ final class RequestReader {
   /** A write is held as bytes, as a command, and twice more while it is logged or forwarded. */
   private static final int COPIES = 4;
 
-  /** A stream's request exists as bytes and parsed. Its handler reserves for what it keeps. */
-  private static final int STREAM_COPIES = 2;
+  /** A stream's request exists as bytes, parsed, and once more if it is a write. */
+  private static final int STREAM_COPIES = 3;
 
   /** The objects of a parsed field, and of what a handler makes of it. */
   private static final int FIELD_BYTES = 128;
@@ -84,8 +84,12 @@ final class RequestReader {
 
   private long demand;
   private long receivedBytes;
-  private boolean timed;
-  private long begunNanos;
+
+  /** When the client last sent anything, or was not expected to. */
+  private long heardNanos;
+
+  /** When it last completed a request or a window, or was not expected to. */
+  private long advancedNanos;
 
   /** Whether the reader waits for memory or for a conversion. */
   private boolean paused;
@@ -107,6 +111,7 @@ final class RequestReader {
     this.type = type;
     this.isStream = isStream;
     this.receiver = receiver;
+    restartClocks();
   }
 
   /** Asks for more requests. They are delivered by the next {@link #drain}. */
@@ -202,6 +207,8 @@ final class RequestReader {
   private void read(ByteBuf in) {
     while (in.isReadable() && demand > 0 && !paused && isOpen()) {
       int available = in.readableBytes();
+      long windowsBefore = receivedBytes / TransportLimits.FIRST_WINDOW_BYTES;
+      boolean begins = isStream && !framing.isPartial();
       boolean complete = false;
       Failure refusal = null;
       try {
@@ -216,9 +223,10 @@ final class RequestReader {
         refuse(refusal);
       } else if (complete) {
         complete();
-      } else if (!timed && !paused && framing.isPartial()) {
-        timed = true;
-        begunNanos = exchange.link.nanos();
+      } else if (begins || receivedBytes / TransportLimits.FIRST_WINDOW_BYTES > windowsBefore) {
+        restartClocks();
+      } else {
+        heardNanos = exchange.link.nanos();
       }
     }
   }
@@ -259,7 +267,6 @@ final class RequestReader {
       return true;
     }
     paused = true;
-    timed = false;
     memory.reserve(
         Purpose.REQUEST,
         more,
@@ -283,7 +290,7 @@ final class RequestReader {
   private void complete() {
     byte[] framed = ByteBufUtil.getBytes(request, 0, request.readableBytes(), false);
     request = Unpooled.EMPTY_BUFFER;
-    timed = false;
+    restartClocks();
     convert(framed);
   }
 
@@ -389,11 +396,27 @@ final class RequestReader {
     }
   }
 
-  /** Aborts a call that has held a partial request for too long. */
+  private void restartClocks() {
+    heardNanos = exchange.link.nanos();
+    advancedNanos = heardNanos;
+  }
+
+  /**
+   * Aborts a call whose client has stopped sending its request. While others need memory, a trickle
+   * counts as stopped.
+   */
   void tick() {
-    if (timed && isOpen() && exchange.link.hasPassed(CallLimits.REQUEST_TIME, begunNanos)) {
-      receiver.cut(
-          Failure.of(Reason.OUTCOME_UNKNOWN, "the client took too long to send its request"));
+    if (paused || demand == 0 || !isOpen() || (isStream && !framing.isPartial())) {
+      restartClocks();
+      return;
+    }
+    if (!exchange.link.channel.isWritable()) {
+      // The node does not read from a connection that is full.
+      heardNanos = exchange.link.nanos();
+    }
+    long since = memory.isContended() ? advancedNanos : heardNanos;
+    if (exchange.link.hasPassed(CallLimits.REQUEST_TIME, since)) {
+      receiver.cut(Failure.of(Reason.OUTCOME_UNKNOWN, "the client stopped sending its request"));
     }
   }
 
