@@ -36,6 +36,8 @@ final class ErrorReport {
   private static final ErrorType ENCRYPTED_SNAPSHOT =
       ErrorType.of(Reason.INVALID_FIELD)
           .withAdvice("Nothing was changed. See docs/operations/encrypted-backups.md.");
+  private static final ErrorType COMPRESSED_SNAPSHOT =
+      ErrorType.of(Reason.INVALID_FIELD).withAdvice("Nothing was changed. Keep the file.");
   private static final ErrorType INTERNAL_ERROR =
       ErrorType.of(Reason.OUTCOME_UNKNOWN)
           .withAdvice(
@@ -89,6 +91,10 @@ final class ErrorReport {
     if (failure instanceof SnapshotException locked
         && locked.problem() == SnapshotException.Problem.ENCRYPTED) {
       return report(ENCRYPTED_SNAPSHOT, causes(locked), null, false);
+    }
+    if (failure instanceof SnapshotException packed
+        && packed.problem() == SnapshotException.Problem.COMPRESSED) {
+      return report(COMPRESSED_SNAPSHOT, causes(packed), null, false);
     }
     if (failure instanceof SnapshotException
         || failure instanceof RestoreException

@@ -159,6 +159,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
             0,
             "the file is encrypted with age, and no identity was given: add --identity FILE");
       }
+      Compression.refuse(preface);
       int magic = Math.min(preface.length, SnapshotWriter.MAGIC.length);
       if (!Arrays.equals(preface, 0, magic, SnapshotWriter.MAGIC, 0, magic)) {
         throw new SnapshotException(Problem.FOREIGN, 0, "not a Stele snapshot");

@@ -11,7 +11,10 @@ public final class SnapshotException extends IOException {
   private final long offset;
 
   public SnapshotException(Problem problem, long offset, String message) {
-    super(problem == Problem.ENCRYPTED ? message : message + ", at byte " + offset);
+    super(
+        problem == Problem.ENCRYPTED || problem == Problem.COMPRESSED
+            ? message
+            : message + ", at byte " + offset);
     this.problem = problem;
     this.offset = offset;
   }
@@ -31,7 +34,9 @@ public final class SnapshotException extends IOException {
     /** A part of the file is missing, out of order, or from another snapshot. */
     MIXED,
     /** The file is encrypted, and no matching {@link Identities identity} was given. */
-    ENCRYPTED
+    ENCRYPTED,
+    /** The file is compressed or an archive, and must be unpacked first. */
+    COMPRESSED
   }
 
   public Problem problem() {

@@ -36,6 +36,16 @@ record DecryptingPlace(SnapshotPlace place, Identities identities) implements Sn
   }
 
   @Override
+  public Optional<PlaceOwner> owner() throws IOException {
+    return place.owner();
+  }
+
+  @Override
+  public void own(PlaceOwner owner) throws IOException {
+    place.own(owner);
+  }
+
+  @Override
   public void delete(PublishedSnapshot snapshot) throws IOException {
     place.delete(snapshot);
   }

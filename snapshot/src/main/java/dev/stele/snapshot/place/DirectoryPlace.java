@@ -67,17 +67,36 @@ public final class DirectoryPlace implements SnapshotPlace {
 
   @Override
   public void publish(PublishedSnapshot snapshot, Path file) throws IOException {
+    create();
+    appear(snapshot.name(), part -> disk.copy(file, part));
+  }
+
+  private void create() throws IOException {
     if (!Files.isDirectory(folder)) {
       // Create only this directory, not its parents: if a disk is not mounted, nothing must be
       // written to its mount point.
       disk.createFolder(folder);
     }
-    appear(snapshot.name(), part -> disk.copy(file, part));
   }
 
   @Override
   public void point(PublishedSnapshot snapshot) throws IOException {
     appear(Pointer.NAME, part -> disk.write(part, Pointer.write(snapshot)));
+  }
+
+  @Override
+  public Optional<PlaceOwner> owner() throws IOException {
+    try (InputStream in = Files.newInputStream(folder.resolve(PlaceOwner.NAME))) {
+      return PlaceOwner.read(in);
+    } catch (NoSuchFileException none) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public void own(PlaceOwner owner) throws IOException {
+    create();
+    appear(PlaceOwner.NAME, part -> disk.write(part, owner.bytes()));
   }
 
   @Override

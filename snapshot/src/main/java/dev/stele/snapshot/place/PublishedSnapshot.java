@@ -53,6 +53,11 @@ public record PublishedSnapshot(long epoch, long revision, Instant takenAt) {
     }
   }
 
+  /** Whether this is an earlier state than {@code other}, if both are of one cluster. */
+  boolean isBehind(PublishedSnapshot other) {
+    return epoch < other.epoch || (epoch == other.epoch && revision < other.revision);
+  }
+
   /** The name of its file. */
   public String name() {
     return String.format(

@@ -36,6 +36,14 @@ public interface SnapshotPlace extends AutoCloseable {
   /** Sets the pointer to {@code snapshot}, which must exist. */
   void point(PublishedSnapshot snapshot) throws IOException;
 
+  /** Returns what {@link #own} recorded; empty if nothing, or if this place cannot record it. */
+  default Optional<PlaceOwner> owner() throws IOException {
+    return Optional.empty();
+  }
+
+  /** Records the cluster of encrypted snapshots. A place that cannot do so keeps them all. */
+  default void own(PlaceOwner owner) throws IOException {}
+
   /** Deletes a snapshot. Does nothing if it does not exist. */
   void delete(PublishedSnapshot snapshot) throws IOException;
 

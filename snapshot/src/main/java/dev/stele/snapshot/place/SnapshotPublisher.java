@@ -2,6 +2,7 @@
 package dev.stele.snapshot.place;
 
 import dev.stele.snapshot.FileFailure;
+import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.SnapshotReader;
 import dev.stele.snapshot.SnapshotSummary;
 import dev.stele.snapshot.place.PublisherEvent.Failed;
@@ -200,7 +201,7 @@ public final class SnapshotPublisher {
       return false;
     }
     long since = source.revision() - publishedRevision;
-    // A revision below the published one means that the store was recreated.
+    // A revision below the published one means lost data, which the attempt reports.
     return since < 0 || since >= plan.afterRevisions();
   }
 
@@ -220,7 +221,7 @@ public final class SnapshotPublisher {
     try {
       point(done);
     } finally {
-      prune();
+      prune(done.history());
     }
   }
 
@@ -230,11 +231,11 @@ public final class SnapshotPublisher {
     events.accept(new Published(done.snapshot(), done.summary()));
   }
 
-  private void prune() {
+  private void prune(PlaceHistory history) {
     if (!lock.isHeld()) {
       return;
     }
-    Pruner.Outcome outcome = pruner.run(wallClock.get());
+    Pruner.Outcome outcome = pruner.run(history, wallClock.get());
     if (!outcome.failures().isEmpty()) {
       events.accept(new Failed("deleting old snapshots", outcome.failures().get(0), plan.every()));
     }
@@ -289,7 +290,7 @@ public final class SnapshotPublisher {
     }
 
     /** A snapshot that was copied. */
-    record Done(PublishedSnapshot snapshot, SnapshotSummary summary) {}
+    record Done(PublishedSnapshot snapshot, SnapshotSummary summary, PlaceHistory history) {}
 
     /** An unusable snapshot remains in the place because it cannot be deleted. */
     static final class Stranded extends IOException {
@@ -316,8 +317,10 @@ public final class SnapshotPublisher {
         Content taken = check();
         PublishedSnapshot snapshot = PublishedSnapshot.of(taken.header());
         checkLock();
+        PlaceHistory history = new PlaceHistory(place, taken.header());
+        history.admit(source.identities() != Identities.NONE);
         copy(snapshot, taken);
-        return new Done(snapshot, taken.summary());
+        return new Done(snapshot, taken.summary(), history);
       } finally {
         Files.deleteIfExists(file);
       }
@@ -420,16 +423,19 @@ public final class SnapshotPublisher {
     /** The deleted snapshots and the failures. The first failure represents all of them. */
     record Outcome(List<PublishedSnapshot> gone, List<IOException> failures) {}
 
-    Outcome run(Instant now) {
+    Outcome run(PlaceHistory history, Instant now) {
       long started = nanoTime.getAsLong();
       Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>());
       try {
-        for (PublishedSnapshot old : retention.expired(place.list(), place.latest(), now)) {
+        List<PublishedSnapshot> all = place.list();
+        for (PublishedSnapshot old : retention.expired(all, place.latest(), now)) {
           if (nanoTime.getAsLong() - started > LONGEST.toNanos()
               || outcome.failures.size() == MAX_FAILURES) {
             break;
           }
-          delete(old, outcome);
+          if (history.isSuperseded(old, all)) {
+            delete(old, outcome);
+          }
         }
       } catch (IOException e) {
         outcome.failures.add(e);

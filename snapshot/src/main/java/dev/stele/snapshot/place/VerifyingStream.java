@@ -148,7 +148,7 @@ final class VerifyingStream extends FilterInputStream {
       if (failure instanceof SnapshotException wrong) {
         return switch (wrong.problem()) {
           case NEWER -> Why.NEWER_FORMAT;
-          case ENCRYPTED -> Why.UNREADABLE;
+          case ENCRYPTED, COMPRESSED -> Why.UNREADABLE;
           default -> Why.DAMAGED;
         };
       }

@@ -41,6 +41,16 @@ class ForwardingPlace implements SnapshotPlace {
   }
 
   @Override
+  public Optional<PlaceOwner> owner() throws IOException {
+    return place.owner();
+  }
+
+  @Override
+  public void own(PlaceOwner owner) throws IOException {
+    place.own(owner);
+  }
+
+  @Override
   public void delete(PublishedSnapshot snapshot) throws IOException {
     place.delete(snapshot);
   }

@@ -4,8 +4,11 @@ package dev.stele.snapshot.place;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.stele.snapshot.Identities;
+import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.SampleSnapshots;
 import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.PublisherEvent.Failed;
 import dev.stele.snapshot.place.PublisherEvent.Pruned;
 import dev.stele.snapshot.place.PublisherEvent.Published;
@@ -23,6 +26,8 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** When a publisher publishes, and what it does when something is wrong. */
 final class SnapshotPublisherTest {
@@ -35,6 +40,9 @@ final class SnapshotPublisherTest {
   private final List<Duration> waits = new ArrayList<>();
   private Duration passed = Duration.ZERO;
   private long revision = 100;
+  private String cluster = "c1";
+  private long epoch;
+  private Recipients recipients = Recipients.NONE;
   private boolean storeIsAway;
   private boolean lockIsFree = true;
   private boolean lockIsHeld;
@@ -61,6 +69,13 @@ final class SnapshotPublisherTest {
 
   private SnapshotSource source() {
     return new SnapshotSource() {
+      private Identities identities = Identities.NONE;
+
+      @Override
+      public Identities identities() {
+        return identities;
+      }
+
       @Override
       public long revision() throws IOException {
         answer();
@@ -71,8 +86,18 @@ final class SnapshotPublisherTest {
       public void saveTo(Path file) throws IOException {
         answer();
         SnapshotHeader header =
-            new SnapshotHeader("c1", 0, revision, 0, 2, START.plus(passed), List.of(), "test");
-        Files.write(file, SampleSnapshots.bytes(header, SampleSnapshots.facts(10, 10)));
+            new SnapshotHeader(
+                cluster, epoch, revision, 0, 2, START.plus(passed), List.of(), "test");
+        Recipients.Verifiable keys = recipients.withTemporaryKey();
+        identities = keys.identity();
+        WholeFile.write(
+            file,
+            keys.recipients()
+                .encrypting(
+                    out -> {
+                      out.write(SampleSnapshots.bytes(header, SampleSnapshots.facts(10, 10)));
+                      return file;
+                    }));
       }
 
       private void answer() throws IOException {
@@ -155,12 +180,72 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void recreatedStoreIsPublishedImmediately() throws Exception {
+  void storeThatWentBackIsReportedImmediatelyAndNotPublished() throws Exception {
     publisher.work();
     revision = 3;
     publisher.work();
-    assertThat(published()).containsExactly(100L, 3L);
-    assertThat(place.latest()).map(PublishedSnapshot::revision).contains(3L);
+    assertThat(((Failed) events.get(events.size() - 1)).cause()).hasMessageContaining("is behind");
+    assertThat(place.latest()).map(PublishedSnapshot::revision).contains(100L);
+  }
+
+  private void publishSeveral() throws Exception {
+    for (int i = 0; i < 4; i++) {
+      pass(EVERY);
+      revision++;
+      publisher(place, 0).publishOnce();
+    }
+  }
+
+  private void encrypt() {
+    recipients =
+        Recipients.of(List.of("age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anotherClusterNeitherPublishesNorDeletes(boolean isEncrypted) throws Exception {
+    if (isEncrypted) {
+      encrypt();
+    }
+    publishSeveral();
+    List<PublishedSnapshot> before = place.list();
+    assertThat(before).hasSize(2);
+
+    cluster = "c2";
+    assertThatThrownBy(this::publishSeveral).hasMessageContaining("belongs to another cluster");
+    assertThat(place.list()).isEqualTo(before);
+    assertThat(place.latest()).contains(before.get(0));
+
+    for (PublishedSnapshot moved : before) {
+      place.delete(moved);
+    }
+    publishSeveral();
+    assertThat(place.list()).hasSize(2);
+  }
+
+  @Test
+  void encryptedSnapshotsOfUnknownOriginAreKept() throws Exception {
+    encrypt();
+    publishSeveral();
+    List<PublishedSnapshot> before = place.list();
+    // As an earlier release left the place.
+    Files.delete(temporary.resolve("published").resolve(PlaceOwner.NAME));
+
+    cluster = "c2";
+    publishSeveral();
+    assertThat(place.list()).hasSize(4).containsAll(before);
+  }
+
+  @Test
+  void lastSnapshotOfAnEarlierEpochIsKeptAndThatEpochCannotReturn() throws Exception {
+    publishSeveral();
+    epoch = 1;
+    publishSeveral();
+    assertThat(place.list().stream().map(PublishedSnapshot::revision))
+        .containsExactly(108L, 107L, 104L);
+
+    epoch = 0;
+    assertThatThrownBy(this::publishSeveral).hasMessageContaining("is behind");
   }
 
   @Test

@@ -49,7 +49,7 @@ public final class SnapshotVerifyCommand extends OutputCommand {
     Path path = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
     Verification verified = verify(path, identities, Math.max(1, Files.size(path)));
     for (Damage damage : verified.damages()) {
-      if (damage.problem() == Problem.ENCRYPTED) {
+      if (damage.problem() == Problem.ENCRYPTED || damage.problem() == Problem.COMPRESSED) {
         // The file may well be sound, so this is no verdict.
         throw new SnapshotException(damage.problem(), damage.offset(), damage.message());
       }

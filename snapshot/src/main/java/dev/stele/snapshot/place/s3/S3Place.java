@@ -2,6 +2,7 @@
 package dev.stele.snapshot.place.s3;
 
 import dev.stele.snapshot.place.Patience;
+import dev.stele.snapshot.place.PlaceOwner;
 import dev.stele.snapshot.place.Pointer;
 import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.SnapshotPlace;
@@ -157,9 +158,26 @@ public final class S3Place implements SnapshotPlace {
 
   @Override
   public void point(PublishedSnapshot snapshot) throws IOException {
-    byte[] pointer = Pointer.write(snapshot);
-    String checksum = location.checksum().of(new ByteArrayInputStream(pointer));
-    put(Pointer.NAME, checksum, RequestBody.fromBytes(pointer), pointer.length);
+    put(Pointer.NAME, Pointer.write(snapshot));
+  }
+
+  @Override
+  public Optional<PlaceOwner> owner() throws IOException {
+    try (InputStream in = get(PlaceOwner.NAME)) {
+      return PlaceOwner.read(in);
+    } catch (NoSuchFileException none) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public void own(PlaceOwner owner) throws IOException {
+    put(PlaceOwner.NAME, owner.bytes());
+  }
+
+  private void put(String name, byte[] content) throws IOException {
+    String checksum = location.checksum().of(new ByteArrayInputStream(content));
+    put(name, checksum, RequestBody.fromBytes(content), content.length);
   }
 
   @Override
