@@ -37,7 +37,7 @@ final class EtcdFlags {
           initial-cluster-token cert-file key-file trusted-ca-file client-cert-auth peer-cert-file
           peer-key-file peer-trusted-ca-file peer-client-cert-auth max-txn-ops max-request-bytes
           auto-compaction-mode auto-compaction-retention election-timeout
-          watch-progress-notify-interval log-level log-format""");
+          watch-progress-notify-interval log-level log-format force-new-cluster""");
 
   private static final Set<String> IGNORED =
       words(
@@ -65,7 +65,6 @@ final class EtcdFlags {
   private static final Map<String, Refused> REFUSED =
       Stream.of(
               refused("auto-tls peer-auto-tls", "false", "give certificate files instead"),
-              refused("force-new-cluster", "false", "restore a snapshot instead"),
               refused("enable-v2", "false", "Stele has no v2 API"),
               refused("proxy", "off", "Stele has no proxy mode"),
               refused("config-file", "", "give the settings as flags or ETCD_* variables"),
@@ -144,6 +143,7 @@ final class EtcdFlags {
   private static boolean isSwitch(String flag) {
     return IGNORED_SWITCHES.contains(flag)
         || flag.endsWith("client-cert-auth")
+        || flag.equals("force-new-cluster")
         || (REFUSED.containsKey(flag) && REFUSED.get(flag).harmless().matches("true|false"));
   }
 

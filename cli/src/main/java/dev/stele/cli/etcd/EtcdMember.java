@@ -43,19 +43,35 @@ record EtcdMember(String id, List<NodeAddress> nodes, boolean joins) {
     return Files.exists(dataDirectory(memberDirectory).resolve("node.json"));
   }
 
+  static boolean isIntact(Path memberDirectory) throws IOException {
+    Path file = memberDirectory.resolve(FILE);
+    return Files.exists(file)
+        && CONTENT.matcher(Files.readString(file, StandardCharsets.ISO_8859_1)).matches();
+  }
+
+  /** etcd would serve an empty store from this directory. It exits if {@code snap} is a file. */
+  static void keepEtcdOut(Path memberDirectory) throws IOException {
+    Path snap = memberDirectory.resolve("snap");
+    if (Files.notExists(snap)) {
+      DurableFiles.REAL.replace(
+          snap,
+          ("This directory has Stele's data, which etcd cannot read. This file keeps etcd from starting"
+                  + " empty.\nTo go back to etcd, use 'etcdctl snapshot save' and 'etcdutl snapshot restore'.\n")
+              .getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
   static EtcdMember read(Path memberDirectory) throws IOException {
     Path file = memberDirectory.resolve(FILE);
-    String text = Files.exists(file) ? Files.readString(file) : "";
-    if (!CONTENT.matcher(text).matches()) {
+    if (!isIntact(memberDirectory)) {
       throw EtcdFlags.invalid(
           "data-dir",
           "has data, but "
               + file
-              + " is missing or damaged: remove this member, delete "
-              + memberDirectory
-              + " and add it again");
+              + " is missing or damaged. Keep the directory. If the other members have a quorum, remove"
+              + " this member and add it with a new --data-dir; otherwise start it with --force-new-cluster");
     }
-    List<String> lines = text.lines().toList();
+    List<String> lines = Files.readAllLines(file);
     List<NodeAddress> nodes =
         lines.stream()
             .skip(2)

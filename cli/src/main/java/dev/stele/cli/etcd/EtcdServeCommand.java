@@ -62,12 +62,15 @@ public final class EtcdServeCommand extends CliCommand {
       restored.importData();
     }
     Path directory = settings.memberDirectory();
+    new ForcedCluster(terminal, settings).prepare(flags.isOn("force-new-cluster"));
     if (EtcdMember.hasData(directory)) {
+      EtcdMember.keepEtcdOut(directory);
       return settings.load(EtcdMember.read(directory));
     }
     EtcdMember member = new FirstStart(flags, settings).member();
     LoadedConfig loaded = settings.load(member);
     member.write(directory);
+    EtcdMember.keepEtcdOut(directory);
     return loaded;
   }
 }

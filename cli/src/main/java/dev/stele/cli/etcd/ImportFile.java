@@ -3,6 +3,7 @@ package dev.stele.cli.etcd;
 
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.proto.v1.LeaseHolding;
+import dev.stele.server.api.etcd.snapshot.SteleOrigin;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.FeatureLevels;
@@ -51,20 +52,37 @@ final class ImportFile implements AutoCloseable {
   ImportFile(
       OutputStream out, UUID cluster, Instant takenAt, long revision, SortedMap<Long, Long> leases)
       throws IOException {
+    this(out, cluster, takenAt, revision, leases, Optional.empty());
+  }
+
+  /**
+   * The same for a snapshot that Stele may have saved, whose cluster id and permissions are kept.
+   * Then {@code cluster} only tells this file from those of other restores.
+   */
+  ImportFile(
+      OutputStream out,
+      UUID cluster,
+      Instant takenAt,
+      long revision,
+      SortedMap<Long, Long> leases,
+      Optional<SteleOrigin> origin)
+      throws IOException {
     this.revision = revision;
     this.leases = leases;
     this.writer =
         new SnapshotWriter(
             out,
             new SnapshotHeader(
-                cluster.toString(),
+                origin.map(SteleOrigin::clusterId).orElse(cluster.toString()),
                 0,
                 revision,
                 0,
-                FeatureLevels.ETCD_LARGE_REQUESTS,
+                Math.max(
+                    FeatureLevels.ETCD_LARGE_REQUESTS,
+                    origin.map(SteleOrigin::featureLevel).orElse(0)),
                 takenAt,
                 List.of(),
-                "stele etcd import",
+                "stele etcd import" + (origin.isPresent() ? " " + cluster : ""),
                 FORMAT,
                 true));
     for (Map.Entry<Long, Long> lease : leases.entrySet()) {
@@ -76,6 +94,16 @@ final class ImportFile implements AutoCloseable {
               .build();
       writer.write(
           new SnapshotFact(key, body.toByteArray(), revision, revision, 1, Optional.empty()));
+    }
+    for (KeyValue fact : origin.map(SteleOrigin::permissions).orElse(List.of())) {
+      writer.write(
+          new SnapshotFact(
+              fact.getKey().toStringUtf8(),
+              fact.getValue().toByteArray(),
+              fact.getCreateRevision(),
+              fact.getModRevision(),
+              fact.getVersion(),
+              Optional.empty()));
     }
   }
 

@@ -29,6 +29,8 @@ final class RestoredDirectory {
   private static final Pattern PEER_URL =
       Pattern.compile("\\\\\"peerURLs\\\\\":\\[\\\\\"([^\\\\]+)");
 
+  private static final Pattern MEMBER_ID = Pattern.compile("/0/members/([0-9a-f]+)");
+
   private static final int RAFT_SNAPSHOT_MAX_BYTES = 1 << 20;
 
   private final Terminal terminal;
@@ -44,7 +46,7 @@ final class RestoredDirectory {
   }
 
   boolean exists() {
-    return Files.exists(snap);
+    return Files.isDirectory(snap);
   }
 
   /**
@@ -59,11 +61,16 @@ final class RestoredDirectory {
     }
     Path converted = member.resolve("import.snapshot");
     Files.deleteIfExists(converted);
+    boolean hasPermissions;
     try {
       EtcdMember self = convert(converted);
       StoreConfig config = settings.load(self).config();
       self.write(member);
-      new RestoreWithProgress(terminal).run(converted, OptionalLong.empty(), config);
+      hasPermissions =
+          new RestoreWithProgress(terminal)
+              .run(converted, OptionalLong.empty(), config)
+              .authMode()
+              .isPresent();
     } finally {
       Files.deleteIfExists(converted);
     }
@@ -73,9 +80,12 @@ final class RestoredDirectory {
     DurableFiles.REAL.delete(member.resolve("wal"));
     DurableFiles.REAL.sync(member);
     terminal.note(
-        "imported the restored snapshot. It brings no users or roles, and authentication is disabled. "
+        "imported the restored snapshot. "
+            + (hasPermissions
+                ? "Users and roles are as of that snapshot. "
+                : "It brings no users or roles, and authentication is disabled. ")
             + aside
-            + " can be deleted");
+            + " can be deleted once you have a new backup");
   }
 
   private EtcdMember convert(Path target) throws IOException, InterruptedException {
@@ -83,15 +93,22 @@ final class RestoredDirectory {
         FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader database =
             EtcdSnapshotReader.openDatabase(file, member, SnapshotImport.shown(progress))) {
-      List<PeerUrl> members = members(database.consistentIndex());
+      String raft = raftSnapshot(database.consistentIndex());
+      List<PeerUrl> members = members(raft, database.consistentIndex());
       if (database.isAuthEnabled()) {
         throw EtcdFlags.invalid(
             "data-dir",
             "has authentication enabled, but Stele cannot import etcd's passwords: start etcd on it,"
                 + " run 'etcdctl auth disable', and restore a new snapshot");
       }
-      // Every member must derive the same ids from its own copy.
-      String seed = "restored at " + database.revision() + " with " + members;
+      // Every member must derive the same ids from its own copy. etcd's ids depend on
+      // --initial-cluster-token, which tells two restores of one file apart.
+      List<String> ids =
+          MEMBER_ID.matcher(raft).results().map(it -> it.group(1)).distinct().sorted().toList();
+      String seed =
+          members.size() == 1
+              ? UUID.randomUUID().toString()
+              : "restored at " + database.revision() + " with " + members + " as " + ids;
       UUID cluster = UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
       SnapshotImport.convert(terminal, database, cluster, progress, target, Recipients.NONE);
       PeerUrl own = settings.peerUrl();
@@ -100,12 +117,14 @@ final class RestoredDirectory {
   }
 
   /** A restore writes one log entry for each member in term 1, and a Raft snapshot after them. */
-  private List<PeerUrl> members(long consistentIndex) throws IOException {
+  private String raftSnapshot(long consistentIndex) throws IOException {
     Path raft = snap.resolve(String.format(Locale.ROOT, "%016x-%016x.snap", 1, consistentIndex));
-    String text =
-        Files.exists(raft) && Files.size(raft) <= RAFT_SNAPSHOT_MAX_BYTES
-            ? Files.readString(raft, StandardCharsets.ISO_8859_1)
-            : "";
+    return Files.exists(raft) && Files.size(raft) <= RAFT_SNAPSHOT_MAX_BYTES
+        ? Files.readString(raft, StandardCharsets.ISO_8859_1)
+        : "";
+  }
+
+  private List<PeerUrl> members(String text, long consistentIndex) {
     List<PeerUrl> members =
         PEER_URL
             .matcher(text)

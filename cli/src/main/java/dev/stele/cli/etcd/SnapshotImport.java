@@ -77,6 +77,10 @@ final class SnapshotImport {
                             progress,
                             "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
                         out)));
+    if (snapshot.origin().filter(origin -> !origin.hasAllPermissions()).isPresent()) {
+      terminal.note(
+          "warning: the snapshot was saved by a caller that may not read users and roles, so authentication is disabled until you add them again");
+    }
     if (snapshot.users() > 0) {
       terminal.note(
           "warning: the snapshot has "
@@ -91,7 +95,13 @@ final class SnapshotImport {
       throws IOException {
     // etcd's file does not say when it was taken.
     try (ImportFile file =
-        new ImportFile(out, cluster, Instant.EPOCH, snapshot.revision(), snapshot.leases())) {
+        new ImportFile(
+            out,
+            cluster,
+            Instant.EPOCH,
+            snapshot.revision(),
+            snapshot.leases(),
+            snapshot.origin())) {
       for (KeyValue entry = entries.next(); entry != null; entry = entries.next()) {
         file.add(entry);
       }

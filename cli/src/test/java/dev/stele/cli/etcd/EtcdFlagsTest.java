@@ -89,7 +89,7 @@ final class EtcdFlagsTest {
           """
           --no-such-flag=1 | --no-such-flag is not a flag
           --name | needs a value
-          --force-new-cluster | --force-new-cluster is not supported
+          --force-new-cluster | --force-new-cluster needs a member
           --config-file=etcd.yaml | --config-file is not supported
           --discovery-srv=example.test | --discovery-srv is not supported
           --client-cert-auth | would have no effect

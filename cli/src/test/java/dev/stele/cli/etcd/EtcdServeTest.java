@@ -247,4 +247,71 @@ final class EtcdServeTest {
       channel.shutdownNow();
     }
   }
+
+  @Test
+  void usersAndRolesSurviveSaveAndRestoreWithABumpedRevision() throws Exception {
+    Path backup = directory.resolve("backup.db");
+    try (ServedMember a = new ServedMember(directory, "a").start().ready()) {
+      for (String command :
+          List.of(
+              "put /web 1",
+              "user add root:secret",
+              "user add web:first",
+              "role add reader",
+              "role grant-permission reader read /web",
+              "user grant-role web reader",
+              "auth enable",
+              "snapshot save " + backup)) {
+        assertThat(a.etcdctl(command)).doesNotContain("exit code");
+      }
+      a.wipe();
+      assertThat(
+              ServedMember.run(
+                  directory,
+                  "etcdutl snapshot restore "
+                      + backup
+                      + " --bump-revision=2000000000000 --mark-compacted --data-dir="
+                      + a.data))
+          .doesNotContain("exit code");
+      a.start().ready();
+
+      assertThat(a.server().revision()).isGreaterThan(2_000_000_000_000L);
+      assertThat(ServedMember.etcdctl(directory, a.clientUrl, "app", "get /web"))
+          .contains("permission denied");
+      assertThat(
+              ServedMember.etcdctl(
+                  directory, a.clientUrl, "app", "--user=web:first get /web --print-value-only"))
+          .isEqualTo("1");
+    }
+  }
+
+  @Test
+  void theLastMemberIsForcedOnceAndEtcdDoesNotStartOnItsData() throws Exception {
+    try (ServedMember a = new ServedMember(directory, "a");
+        ServedMember b = new ServedMember(directory, "b")) {
+      assertThatThrownBy(() -> a.start("--force-new-cluster")).hasMessageContaining("has none");
+      String cluster = "--initial-cluster=a=" + a.peerUrl + ",b=" + b.peerUrl;
+      a.start(cluster);
+      b.start(cluster).ready();
+      String lease = a.ready().etcdctl("lease grant 600").split(" ", -1)[1];
+      assertThat(a.etcdctl("put key value --lease=" + lease)).isEqualTo("OK");
+      a.close();
+      b.wipe();
+
+      assertThat(
+              ServedMember.run(
+                  directory,
+                  "etcd --data-dir="
+                      + a.data
+                      + " --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://127.0.0.1:0 --listen-peer-urls=http://127.0.0.1:0"))
+          .contains("exit code");
+      for (int start = 0; start < 2; start++) {
+        a.start(cluster, "--force-new-cluster").ready();
+        assertThat(a.etcdctl("get key --print-value-only")).isEqualTo("value");
+        assertThat(a.server().revision() >> 40).as("the epoch").isOne();
+        a.close();
+      }
+      assertThat(a.data.resolve("member/stele.epoch-0/node.json")).exists();
+    }
+  }
 }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.common.RecoveryAdvice;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -155,7 +156,7 @@ record DataMarker(
         file
             + " is invalid: "
             + why
-            + ". Restore it from a copy of this node's data, or delete the data directory"
-            + " and add the node with a new node.id.");
+            + ". Restore it from a copy of this node's data, or "
+            + RecoveryAdvice.REPLACE_NODE);
   }
 }

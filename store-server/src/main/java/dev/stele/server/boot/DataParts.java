@@ -2,9 +2,11 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.common.RecoveryAdvice;
 import dev.stele.server.storage.RocksStateStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -73,16 +75,20 @@ enum DataParts {
    * @throws DataDirectoryException if so
    */
   void check(Path root, DataMarker marker) throws IOException {
+    if (Files.isSymbolicLink(in(root)) && Files.notExists(in(root))) {
+      throw new DataDirectoryException(
+          "%s is a link to %s, which does not exist. Mount that disk, or correct the link."
+              .formatted(in(root), Files.readSymbolicLink(in(root))));
+    }
     Optional<String> owner = owner(root);
     if (!isThere(in(root)) && (marker.used() || owner.isEmpty())) {
       throw new DataDirectoryException(
           in(root)
               + " was wiped: this node has run here before, and "
               + loss
-              + ". A voter that lost data must not rejoin with the same id. Put the data back,"
-              + " or delete "
-              + root
-              + " and add the node with a new node.id.");
+              + ". A voter that lost data must not rejoin with the same id. If this is a mount"
+              + " point or a link, check that its disk is mounted. Otherwise put the data back, or "
+              + RecoveryAdvice.REPLACE_NODE);
     }
     if (owner.isEmpty() || !owner.get().equals(marker.dataId())) {
       throw new DataDirectoryException(
@@ -90,10 +96,13 @@ enum DataParts {
               + " does not match "
               + root.resolve(DataMarker.FILE)
               + ": it was copied from another node or from another point in time. Put the"
-              + " matching data back, or delete "
-              + root
-              + " and add the node with a new node.id.");
+              + " matching data back, or "
+              + RecoveryAdvice.REPLACE_NODE);
     }
+  }
+
+  boolean isOfOtherNode(Path root, DataMarker marker) throws IOException {
+    return owner(root).filter(owner -> !owner.equals(marker.dataId())).isPresent();
   }
 
   private Optional<String> owner(Path root) throws IOException {
@@ -111,7 +120,7 @@ enum DataParts {
     if (!Files.exists(directory)) {
       return false;
     }
-    try (Stream<Path> files = Files.walk(directory)) {
+    try (Stream<Path> files = Files.walk(directory, FileVisitOption.FOLLOW_LINKS)) {
       return files
           .filter(Files::isRegularFile)
           .anyMatch(file -> name.test(file.getFileName().toString()));

@@ -66,7 +66,7 @@ final class JoinCheck {
     if (!answer.getClusterId().isEmpty() && !answer.getClusterId().equals(own)) {
       return refuse(
           "api",
-          "%s has data from another cluster, %s. Start it with an empty node.data-dir"
+          "%s has data from another cluster, %s. Check the address, or start it with a new node.data-dir"
               .formatted(node.id(), answer.getClusterId()));
     }
     return answer.getJoins() ? raftListens(node) : notWaiting(node);

@@ -176,7 +176,7 @@ final class LogFollower implements AutoCloseable {
     }
     if (!own.get().clusterId().equals(response.getClusterId())) {
       throw new PollException(
-          "it is of cluster %s, but the relay's data is of cluster %s: correct relay.upstreams, or empty node.data-dir"
+          "it is of cluster %s, but the relay's data is of cluster %s: correct relay.upstreams. If that cluster is lost, this relay may have its last copy: see docs/operations/disaster-recovery.md"
               .formatted(response.getClusterId(), own.get().clusterId()),
           true);
     }
@@ -188,7 +188,8 @@ final class LogFollower implements AutoCloseable {
     }
     if (!sameGroup && response.getEpoch() == own.get().epoch()) {
       throw new PollException(
-          "it was restored from another snapshot than the relay's data: empty node.data-dir", true);
+          "it was restored from another snapshot than the relay's data: save that with 'stele snapshot save --local', then use a new node.data-dir",
+          true);
     }
     return response.getEpoch() > own.get().epoch();
   }

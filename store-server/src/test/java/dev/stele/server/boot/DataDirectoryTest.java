@@ -231,4 +231,15 @@ final class DataDirectoryTest {
   private DataDirectory open() {
     return DataDirectory.open(data, "stele", "n0");
   }
+
+  @Test
+  void linkedSubdirectoryIsJudgedByItsTarget(@TempDir Path disk) throws IOException {
+    run(data, "n0");
+    Path target = Files.move(data.resolve("raft"), disk.resolve("raft"));
+    Files.createSymbolicLink(data.resolve("raft"), target);
+    open().close();
+
+    Files.move(target, disk.resolve("unmounted"));
+    refused().hasMessageContaining("Mount that disk").hasMessageNotContaining("wiped");
+  }
 }

@@ -17,7 +17,8 @@ import picocli.CommandLine.Command;
       SnapshotVerifyCommand.class,
       SnapshotPublishCommand.class,
       SnapshotListCommand.class,
-      SnapshotRestoreCommand.class
+      SnapshotRestoreCommand.class,
+      SnapshotRecoverCommand.class
     })
 public final class SnapshotCommand {
   /** Resets the age of the last backup at the nodes. The backup is good even if this fails. */

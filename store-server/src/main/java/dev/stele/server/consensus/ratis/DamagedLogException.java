@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.common.RecoveryAdvice;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -14,8 +15,8 @@ public final class DamagedLogException extends IOException {
 
   private static final String ADVICE =
       ". The node may have lost acknowledged writes, so it must not start. Put its"
-          + " data back as it was at the last shutdown, or delete the data and add the"
-          + " node with a new node.id.";
+          + " data back as it was at the last shutdown, or "
+          + RecoveryAdvice.REPLACE_NODE;
 
   private DamagedLogException(String message) {
     super(message + ADVICE);

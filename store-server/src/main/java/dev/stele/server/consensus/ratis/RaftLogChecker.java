@@ -73,7 +73,7 @@ public final class RaftLogChecker {
    */
   void run() throws IOException {
     refuseOtherGroups();
-    List<Segment> segments = segments();
+    List<Segment> segments = segments(current);
     if (!Files.exists(current.resolve(VoteFile.NAME))) {
       if (durable.index() >= 0 || !segments.isEmpty()) {
         throw DamagedLogException.in(current, "the file with this node's term and vote is missing");
@@ -173,9 +173,9 @@ public final class RaftLogChecker {
    *
    * @param last index of its last entry, as far as it is known
    */
-  private record Segment(Path path, long first, long last, boolean open) {}
+  record Segment(Path path, long first, long last, boolean open) {}
 
-  private List<Segment> segments() throws IOException {
+  static List<Segment> segments(Path current) throws IOException {
     if (!Files.exists(current)) {
       return List.of();
     }

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.zip.CRC32C;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLogFormat;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
 
@@ -46,6 +47,11 @@ final class RaftLogSegment implements AutoCloseable {
 
   static RaftLogSegment open(Path path) throws IOException {
     FileChannel channel = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
+    return new RaftLogSegment(path, channel, channel.size());
+  }
+
+  static RaftLogSegment openReadOnly(Path path) throws IOException {
+    FileChannel channel = FileChannel.open(path, StandardOpenOption.READ);
     return new RaftLogSegment(path, channel, channel.size());
   }
 
@@ -93,6 +99,13 @@ final class RaftLogSegment implements AutoCloseable {
       return Optional.empty();
     }
     return Optional.of(new Whole(index, stated.get().end()));
+  }
+
+  /** The entry in the intact record at {@code offset}. */
+  LogEntryProto entry(long offset) throws IOException {
+    Stated stated = stated(offset).orElseThrow();
+    long start = offset + stated.lengthBytes();
+    return LogEntryProto.parseFrom(bytes(start, (int) (stated.end() - CHECKSUM_BYTES - start)));
   }
 
   /** The term of the intact record at {@code offset}. */

@@ -10,6 +10,7 @@ import dev.stele.proto.etcd.KeyValue;
 import dev.stele.server.api.etcd.snapshot.BoltReader.Span;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Limits;
+import dev.stele.snapshot.Compression;
 import dev.stele.snapshot.SnapshotException;
 import dev.stele.snapshot.SnapshotException.Problem;
 import java.io.Closeable;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -45,6 +47,8 @@ public final class EtcdSnapshotReader implements Closeable {
   private final byte[] checksum;
   private final SortedMap<Long, Long> leases = new TreeMap<>(Long::compareUnsigned);
   private long revision = 1;
+  private long lastChange;
+  private Optional<SteleOrigin> origin = Optional.empty();
   private long changeCount;
   private long leaseCount;
   private long users;
@@ -107,7 +111,8 @@ public final class EtcdSnapshotReader implements Closeable {
                 EtcdSchema.LEASES,
                 EtcdSchema.META,
                 EtcdSchema.USERS,
-                EtcdSchema.AUTH));
+                EtcdSchema.AUTH,
+                SteleOrigin.BUCKET));
   }
 
   private static byte[] verify(FileChannel file, Progress progress) throws IOException {
@@ -116,6 +121,7 @@ public final class EtcdSnapshotReader implements Closeable {
       throw new SnapshotException(Problem.EMPTY, 0, "the file is empty");
     }
     byte[] start = new FilePart(file, 0, size).readNBytes(Bolt.HEADER_BYTES + Integer.BYTES);
+    Compression.refuse(start);
     if (start.length == Bolt.HEADER_BYTES + Integer.BYTES
         && Bolt.allocate(start.length).put(start).getInt(Bolt.HEADER_BYTES) != Bolt.MAGIC) {
       throw new SnapshotException(Problem.FOREIGN, 0, "the file is not an etcd snapshot");
@@ -148,6 +154,11 @@ public final class EtcdSnapshotReader implements Closeable {
         bolt.forEach(
             EtcdSchema.KEYS,
             (key, value) -> {
+              if (value.bytes() == 0 && key.size() == EtcdSchema.REVISION_BYTES) {
+                // 'etcdutl snapshot restore --bump-revision' writes a revision without a change.
+                revision = Math.max(revision, key.asReadOnlyByteBuffer().getLong());
+                return;
+              }
               changes.add(change(key, value));
               progress.indexed(++changeCount);
             });
@@ -156,6 +167,7 @@ public final class EtcdSnapshotReader implements Closeable {
           Problem.FOREIGN, 0, "the file is a bbolt database, but not etcd's");
     }
     bolt.forEach(EtcdSchema.LEASES, (key, value) -> addLease(value));
+    origin = SteleOrigin.read(bolt);
     bolt.forEach(EtcdSchema.USERS, (key, value) -> users++);
     bolt.forEach(
         EtcdSchema.META,
@@ -198,6 +210,7 @@ public final class EtcdSnapshotReader implements Closeable {
       throw BoltReader.damaged(
           value.offset(), "the change at revision " + changed + " is inconsistent");
     }
+    lastChange = changed;
     revision = changed;
     return entry;
   }
@@ -279,6 +292,11 @@ public final class EtcdSnapshotReader implements Closeable {
   /** The revision at which etcd would resume. */
   public long revision() {
     return revision;
+  }
+
+  /** What Stele added to the file. Empty if etcd has changed the data since. */
+  public Optional<SteleOrigin> origin() {
+    return origin.filter(it -> lastChange <= it.revision() && users == 0);
   }
 
   /** The SHA-256 of the database. */

@@ -11,6 +11,7 @@ import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 
 /** Writes a file that {@code etcdutl snapshot restore} accepts. It has no history. */
 public final class EtcdSnapshotWriter {
@@ -31,6 +32,10 @@ public final class EtcdSnapshotWriter {
     KeyEntry.Cursor keys() throws IOException;
 
     ByteString value(KeyEntry key) throws IOException;
+
+    default Optional<SteleOrigin> origin() {
+      return Optional.empty();
+    }
   }
 
   public record Lease(long id, long ttlSeconds) {}
@@ -70,6 +75,9 @@ public final class EtcdSnapshotWriter {
       bolt.put(key, EtcdSchema.revisionKey(source.revision(), 0));
     }
     bolt.endBucket(EtcdSchema.META);
+    if (source.origin().isPresent()) {
+      source.origin().get().addTo(bolt);
+    }
   }
 
   private void addKeys(BoltWriter bolt) throws IOException {

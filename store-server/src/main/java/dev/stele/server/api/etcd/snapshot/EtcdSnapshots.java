@@ -6,13 +6,16 @@ import dev.stele.server.api.etcd.EtcdErrors;
 import dev.stele.server.api.etcd.EtcdHeaders;
 import dev.stele.server.api.etcd.EtcdStreams;
 import dev.stele.server.api.etcd.OneRequestCall;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
@@ -217,6 +220,23 @@ public final class EtcdSnapshots {
       }
     }
 
+    private boolean authorize(StateStore.Snapshot snapshot) {
+      requests.reads().rights().requireRead(snapshot, step(), EtcdKeys.ALL);
+      try {
+        requests
+            .reads()
+            .rights()
+            .requireRead(snapshot, step(), KeyRange.prefix(Bytes.utf8(KindNames.AUTH + "/")));
+        return true;
+      } catch (RefusedException refused) {
+        log.atWarn()
+            .addKeyValue("caller", source.caller().name())
+            .log(
+                "an etcd snapshot omits users and roles: its caller lacks the role root or backup");
+        return false;
+      }
+    }
+
     private void send(Account memory) throws IOException {
       stream.check();
       reserve(
@@ -224,8 +244,7 @@ public final class EtcdSnapshots {
       long beganNanos = context.ticker().nanos();
       try (SnapshotSource state =
           new SnapshotSource(context, settings.orElseThrow().scratch(), stream::check)) {
-        state.index(
-            snapshot -> requests.reads().rights().requireRead(snapshot, step(), EtcdKeys.ALL));
+        state.index(this::authorize);
         reserve(memory, state.mergeBytes());
         EtcdSnapshotWriter writer = new EtcdSnapshotWriter(state);
         stream.begin(headers.at(state.revision()), writer.databaseBytes(), state::pause);

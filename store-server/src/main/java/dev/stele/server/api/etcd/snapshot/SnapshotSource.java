@@ -29,7 +29,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
+import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +54,7 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
   private StateStore.@Nullable Snapshot open;
   private long revision;
   private boolean isWholeStore;
+  private Optional<SteleOrigin> origin = Optional.empty();
 
   /**
    * @param check throws if the work must stop
@@ -66,13 +68,17 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
   /**
    * Chooses the revision, and sorts its keys.
    *
-   * @param authorize throws unless the caller may read that state
+   * @param authorize throws unless the caller may read that state, and returns whether it may also
+   *     read the permissions
    */
-  void index(Consumer<StateStore.Snapshot> authorize) throws IOException {
+  void index(Predicate<StateStore.Snapshot> authorize) throws IOException {
     revision = context.store().meta().revision();
     pause();
     StateStore.Snapshot first = snapshot();
-    authorize.accept(first);
+    boolean mayReadPermissions = authorize.test(first);
+    if (first.meta().identity().isPresent()) {
+      origin = Optional.of(SteleOrigin.of(first, mayReadPermissions));
+    }
     revision = first.meta().revision();
     first.scan(EtcdKeys.LEASES, this::addLease);
     isWholeStore = first.meta().usage().byKind().entrySet().stream().allMatch(this::isSaved);
@@ -98,7 +104,7 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
     return true;
   }
 
-  /** Permissions do not count: they are configuration that etcd could not use. */
+  /** Permissions are saved in the {@link SteleOrigin}. */
   private boolean isSaved(Map.Entry<String, Long> factsOfKind) {
     return switch (factsOfKind.getKey()) {
       case KindNames.ETCD, KindNames.AUTH -> true;
@@ -156,6 +162,11 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
   @Override
   public long revision() {
     return revision;
+  }
+
+  @Override
+  public Optional<SteleOrigin> origin() {
+    return origin;
   }
 
   @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.grpc.parse;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
@@ -20,5 +21,12 @@ public final class SavedBodies {
     return BodyCodec.includes(key.kind())
         ? BodyValidator.body(key, UnsafeByteOperations.unsafeWrap(body), "body")
         : Bytes.wrap(body);
+  }
+
+  /** The reverse of {@link #stored}. The array must not be changed. */
+  public static byte[] saved(Key key, Bytes stored) {
+    return BodyCodec.message(key, stored)
+        .map(ByteString::toByteArray)
+        .orElseGet(stored::unsafeArray);
   }
 }

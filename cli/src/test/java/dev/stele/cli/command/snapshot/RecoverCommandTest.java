@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.cli.CliRun;
+import dev.stele.client.Keys;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.snapshot.SnapshotSaver;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.snapshot.SnapshotFact;
+import dev.stele.snapshot.SnapshotReader;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code stele snapshot recover} on the directory of a node that crashed before any flush. */
+final class RecoverCommandTest {
+  @TempDir static Path folder;
+  private static LostCluster cluster;
+  private static Path survivor;
+  private static Path saved;
+  private static long token;
+
+  @BeforeAll
+  static void crash() throws Exception {
+    cluster = LostCluster.start(1, Map.of("storage.flush-interval", "10m"));
+    saved = folder.resolve("saved.snapshot");
+    Path data = cluster.config(0).node().dataDir();
+    try (StoreClient client = cluster.client()) {
+      for (int i = 0; i < 20; i++) {
+        client.facts().put(Keys.desired("app" + i), DesiredState.replicas(i)).join();
+      }
+      client.facts().delete(Keys.desired("app0")).join();
+      client.facts().put(Keys.kind("app"), KindPolicy.bytes()).join();
+      token =
+          client
+              .leases()
+              .grant("scheduler", LeaseOptions.ttl(Duration.ofMinutes(10)))
+              .join()
+              .lease()
+              .token();
+      SnapshotSaver.of(client).saveTo(saved);
+    }
+    assertThat(recover(data, "running.snapshot").err()).contains("Stop the node first");
+    cluster.nodes.kill(0);
+    survivor = Files.move(data, folder.resolve("survivor"));
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  private static CliRun.Result recover(Path directory, String... more) {
+    CliRun cli = new CliRun();
+    cli.in(folder);
+    return cli.run(
+        Stream.concat(Stream.of("snapshot", "recover", directory.toString()), Stream.of(more))
+            .toArray(String[]::new));
+  }
+
+  @Test
+  void recoversWhatALiveBackupHadAndChangesNothing() throws IOException {
+    Map<Path, Integer> before = contents(survivor);
+    // What an interrupted run leaves.
+    Files.createDirectories(folder.resolve(".all.snapshot.recovering/store/db-7"));
+
+    CliRun.Result result = recover(survivor, "all.snapshot");
+
+    assertThat(result.out()).contains("known to be committed: up to revision");
+    assertThat(facts(folder.resolve("all.snapshot")))
+        .hasSizeGreaterThan(20)
+        .isEqualTo(facts(saved));
+    assertThat(contents(survivor)).isEqualTo(before);
+    assertThat(folder.resolve(".all.snapshot.recovering")).doesNotExist();
+    assertThat(recover(survivor, "all.snapshot").err()).contains("must be a new file");
+  }
+
+  @Test
+  void createsASingleNodeClusterWithHigherTokens() throws Exception {
+    StoreConfig node = cluster.config(0);
+    assertThat(
+            recover(
+                    survivor,
+                    "--data",
+                    node.node().dataDir().toString(),
+                    "--set",
+                    "cluster.name=" + node.cluster().name(),
+                    "--set",
+                    "node.id=n0")
+                .out())
+        .contains("in epoch 1");
+    cluster.start();
+    try (StoreClient client = cluster.client()) {
+      assertThat(client.facts().get(Keys.desired("app19")).join().fact()).isPresent();
+      assertThat(
+              client
+                  .leases()
+                  .grant("scheduler", LeaseOptions.ttl(Duration.ofMinutes(1)))
+                  .join()
+                  .lease()
+                  .token())
+          .isGreaterThan(token);
+    }
+  }
+
+  @Test
+  void damagedLogIsRecoveredOnlyOnRequest() throws IOException {
+    Path damaged = folder.resolve("damaged");
+    try (Stream<Path> files = Files.walk(survivor)) {
+      for (Path file : files.toList()) {
+        Path copy = Files.copy(file, damaged.resolve(survivor.relativize(file)));
+        if (file.getFileName().toString().startsWith("log_inprogress")) {
+          byte[] log = Files.readAllBytes(copy);
+          log[new String(log, StandardCharsets.ISO_8859_1).indexOf("desired/app10")] ^= 1;
+          Files.write(copy, log);
+        }
+      }
+    }
+    assertThat(recover(damaged, "part.snapshot").err()).contains("is damaged", "--accept-damage");
+    assertThat(folder.resolve("part.snapshot")).doesNotExist();
+
+    assertThat(recover(damaged, "part.snapshot", "--accept-damage").err())
+        .contains("acknowledged writes may be missing");
+    assertThat(facts(folder.resolve("part.snapshot")).toString())
+        .contains("desired/app9")
+        .doesNotContain("desired/app10");
+  }
+
+  private static Map<Path, Integer> contents(Path directory) throws IOException {
+    Map<Path, Integer> hashes = new HashMap<>();
+    try (Stream<Path> files = Files.walk(directory)) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        hashes.put(file, Arrays.hashCode(Files.readAllBytes(file)));
+      }
+    }
+    return hashes;
+  }
+
+  static List<String> facts(Path snapshot) throws IOException {
+    List<String> facts = new ArrayList<>();
+    try (SnapshotReader reader = SnapshotReader.open(snapshot)) {
+      for (Optional<SnapshotFact> next = reader.next(); next.isPresent(); next = reader.next()) {
+        SnapshotFact fact = next.get();
+        facts.add(
+            List.of(
+                    fact.key(),
+                    Arrays.toString(fact.body()),
+                    fact.createRevision(),
+                    fact.modRevision(),
+                    fact.version(),
+                    fact.lease(),
+                    fact.by())
+                .toString());
+      }
+    }
+    return facts;
+  }
+}
