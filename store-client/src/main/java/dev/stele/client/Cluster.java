@@ -12,6 +12,11 @@ public interface Cluster {
   /** Returns the cluster's status as one node sees it. Works without a quorum. */
   CompletableFuture<ClusterStatus> status();
 
+  /** Like {@link #status}, but a relay answers too: with no nodes, and itself as the only relay. */
+  default CompletableFuture<ClusterStatus> localStatus() {
+    return status();
+  }
+
   /** Returns this client's identity: the name that roles are granted to. */
   CompletableFuture<CallerName> whoAmI();
 

@@ -40,4 +40,9 @@ public record ClusterStatus(
   public ClusterStatus(long floor, int featureLevel, List<NodeStatus> nodes, ResponseInfo info) {
     this(floor, featureLevel, nodes, false, info);
   }
+
+  /** Whether a relay gave this response to {@link Cluster#localStatus}. */
+  public boolean isOfRelay() {
+    return nodes.isEmpty() && !relays.isEmpty();
+  }
 }

@@ -157,6 +157,9 @@ public interface StoreClient extends AutoCloseable {
    * state derived from earlier responses. Leases that this client still holds belong to the old
    * epoch: they are lost as {@link LeaseLoss#FENCED}.
    *
+   * <p>This is the only way to move a client and its replicas to another cluster. After a restore,
+   * the client stays in its cluster and still skips the nodes of others.
+   *
    * <p>Every thread that gets the exception may call this. Once the client has learned the new
    * epoch, a late call does not affect that epoch's requests, watches and leases.
    */

@@ -230,12 +230,21 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public CompletableFuture<ClusterStatus> status() {
+    return status(false);
+  }
+
+  @Override
+  public CompletableFuture<ClusterStatus> localStatus() {
+    return status(true);
+  }
+
+  private CompletableFuture<ClusterStatus> status(boolean local) {
     return rpcClient.call(
         new RpcCall<>(
             ClusterMethods.STATUS,
             Route.ANY,
             false,
-            header -> StatusRequest.newBuilder().setHeader(header).build(),
+            header -> StatusRequest.newBuilder().setHeader(header).setLocal(local).build(),
             Responses::status));
   }
 
@@ -399,7 +408,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   public void forgetEpoch() {
     rpcClient
         .epochs()
-        .forget()
+        .forgetOnRequest()
         .ifPresent(old -> streaming.ifMade(parts -> parts.leases.forgetEpoch(old)));
   }
 
@@ -449,7 +458,10 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
                   patience);
       this.watches = ownWatches.apply(rpcClient.epochs(), Duration.ZERO);
       this.replicas =
-          new Replicas(history -> ownWatches.apply(history, Replicas.PATIENCE), scheduler);
+          new Replicas(
+              history -> ownWatches.apply(history, Replicas.PATIENCE),
+              scheduler,
+              rpcClient.epochs());
       this.informers =
           new Informers(
               history -> ownWatches.apply(history, Duration.ZERO), scheduler, rpcClient.epochs());

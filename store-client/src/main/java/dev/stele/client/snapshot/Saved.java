@@ -3,11 +3,20 @@ package dev.stele.client.snapshot;
 
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotSummary;
+import java.time.Duration;
+import java.util.Optional;
 
 /**
  * A finished snapshot.
  *
  * @param header its cluster, epoch, revision and time
  * @param summary its number of facts and its size
+ * @param age empty if a quorum confirmed the state. Otherwise an upper bound on its age, as in
+ *     {@link dev.stele.client.ResponseInfo#leaderContactAge}
  */
-public record Saved(SnapshotHeader header, SnapshotSummary summary) {}
+public record Saved(SnapshotHeader header, SnapshotSummary summary, Optional<Duration> age) {
+  /** A snapshot that a quorum confirmed. */
+  public Saved(SnapshotHeader header, SnapshotSummary summary) {
+    this(header, summary, Optional.empty());
+  }
+}

@@ -12,6 +12,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompactedException;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
@@ -79,6 +80,8 @@ public final class SnapshotSaver {
   /**
    * Saves all kinds. Only such a snapshot can be restored. It includes any permissions, and the
    * caller needs the role {@code backup} or {@code admin} in mode {@code enforce}.
+   *
+   * <p>A relay that has lost its cluster gives its local state, and {@link Saved#age} says so.
    */
   public static SnapshotSaver of(StoreClient store) {
     return new SnapshotSaver(
@@ -144,7 +147,8 @@ public final class SnapshotSaver {
    */
   public Saved save(OutputStream out) throws IOException {
     try {
-      return recipients.encrypting(this::copy).writeTo(out);
+      Start start = start();
+      return recipients.encrypting(plain -> copy(start, plain)).writeTo(out);
     } catch (ForbiddenException refused) {
       String message = String.valueOf(refused.getMessage());
       if (!kinds.isEmpty() || !message.contains(" may not ")) {
@@ -160,12 +164,41 @@ public final class SnapshotSaver {
     }
   }
 
-  private Saved copy(OutputStream out) throws IOException {
+  /** The first page, which fixes the revision. */
+  private record Start(Page<byte[]> first, boolean isConfirmed) {}
+
+  private Start start() {
+    try {
+      return start(mode);
+    } catch (UnavailableException noQuorum) {
+      // Without a cause, the server itself has refused.
+      if (noQuorum.getCause() != null || !isAtRelay()) {
+        throw noQuorum;
+      }
+      return start(ReadMode.local());
+    }
+  }
+
+  private Start start(ReadMode how) {
+    return new Start(
+        await(page(parts().get(0), ListOptions.defaults().mode(how))),
+        how.equals(ReadMode.linearizable()));
+  }
+
+  private boolean isAtRelay() {
+    return store
+        .cluster()
+        .localStatus()
+        .handle((status, failure) -> status != null && status.isOfRelay())
+        .join();
+  }
+
+  private Saved copy(Start start, OutputStream out) throws IOException {
     List<Selector> parts = parts();
-    Page<byte[]> first = await(page(parts.get(0), ListOptions.defaults().mode(mode)));
+    Page<byte[]> first = start.first();
     // Read the status after the first page, so that it cannot miss a permission at that page's
     // revision.
-    ClusterStatus status = await(store.cluster().status());
+    ClusterStatus status = await(store.cluster().localStatus());
     boolean withPermissions = kinds.isEmpty() && status.permissions();
     SnapshotHeader header = header(first, status.featureLevel(), withPermissions);
     try (SnapshotWriter writer = new SnapshotWriter(out, header)) {
@@ -175,7 +208,10 @@ public final class SnapshotSaver {
         copy.write(part);
       }
       copy.finish();
-      return new Saved(header, writer.finish());
+      return new Saved(
+          header,
+          writer.finish(),
+          start.isConfirmed() ? Optional.empty() : Optional.of(first.info().leaderContactAge()));
     }
   }
 

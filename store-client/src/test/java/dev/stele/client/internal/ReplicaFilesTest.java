@@ -335,8 +335,6 @@ final class ReplicaFilesTest {
           new SnapshotHeader("other", 1, 99, 1, 0, Instant.EPOCH, List.of(), "test"),
           "desired/theirs");
       a().refuses(problem("WRONG_EPOCH"));
-      assertThat(a().lastCreate().getFromRevision()).isEqualTo(100);
-      a().refuses(problem("WRONG_EPOCH"));
       assertThat(names(replica)).containsExactly("a");
       cluster.time.advance(SPREAD);
       assertThat(a().lastCreate().getInitialState()).isTrue();

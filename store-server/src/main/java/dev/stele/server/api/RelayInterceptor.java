@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 record RelayInterceptor(Relay relay) implements ServerInterceptor {
   private static final Pattern FOR_NODES =
       Pattern.compile(
-          "stele\\.v1\\.(Cluster/(?!Hello|WhoAmI).*|Maintenance/.*|Diagnostics/(Findings|Inspect))|.*/(MoveLeader|Member(Add|Promote|Remove))");
+          "stele\\.v1\\.(Cluster/(?!Hello|WhoAmI|Status).*|Maintenance/.*|Diagnostics/(Findings|Inspect))|.*/(MoveLeader|Member(Add|Promote|Remove))");
 
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(
@@ -25,11 +25,7 @@ record RelayInterceptor(Relay relay) implements ServerInterceptor {
     if (!FOR_NODES.matcher(call.getMethodDescriptor().getFullMethodName()).matches()) {
       return next.startCall(call, headers);
     }
-    Failure failure =
-        Failure.of(
-            Reason.INVALID_FIELD,
-            "this is a relay, and only nodes serve this call: use the endpoints "
-                + String.join(",", relay.addresses()));
+    Failure failure = Failure.of(Reason.INVALID_FIELD, relay.refusal());
     call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
     return new ServerCall.Listener<>() {};
   }

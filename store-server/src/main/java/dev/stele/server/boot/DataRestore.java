@@ -18,6 +18,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -189,7 +190,11 @@ public final class DataRestore {
     steps.accept(Step.STORE);
     String cluster = config.cluster().name();
     String group = RaftDirectory.restored(cluster, backup.identity(), restored.summary().sha256());
-    RestoredLog.create(DataParts.RAFT.in(root), group, restored.applied());
+    RestoredLog.create(
+        DataParts.RAFT.in(root),
+        group,
+        restored.applied(),
+        Duration.between(backup.header().takenAt(), Instant.now()));
     steps.accept(Step.LOG);
     new DataMarker(
             DataMarker.FORMAT,

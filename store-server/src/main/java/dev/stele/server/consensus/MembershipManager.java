@@ -146,8 +146,9 @@ public final class MembershipManager implements Membership, AutoCloseable {
   /** The first and the last attempt to transfer leadership for {@code change}. */
   private record Attempts(Change change, long firstNanos, long lastNanos) {}
 
-  /** Sets where {@link Alarm#MEMBERSHIP} is raised. */
+  /** Sets where {@link Alarm#MEMBERSHIP} and the alarms about the log are raised. */
   public void reportTo(Alarms nodeAlarms) {
+    raft.reportTo(nodeAlarms);
     alarms = nodeAlarms;
   }
 

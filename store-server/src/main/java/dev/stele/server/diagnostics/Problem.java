@@ -15,7 +15,7 @@ enum Problem {
       CRITICAL,
       "The endpoints belong to different clusters",
       "Check the endpoints. After a restore, stop the nodes of the old cluster.",
-      "restore.md"),
+      "disaster-recovery.md"),
   DISPUTED(
       CRITICAL,
       "The nodes' states differ, and no majority agrees",

@@ -19,6 +19,11 @@ public interface LogFeed {
   /** The first index that the log still has; negative if it is empty. */
   long first();
 
+  /** The index of the last entry, applied or not. */
+  default long last() {
+    return applied();
+  }
+
   /** Completes once {@code index} is applied, or at the deadline. */
   CompletableFuture<?> await(long index, long deadlineNanos);
 

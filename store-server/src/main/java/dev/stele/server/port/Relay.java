@@ -22,4 +22,10 @@ public interface Relay {
 
   /** Whether a named watcher may start here. Not while the leader might overlook it. */
   boolean acceptsNamedWatchers();
+
+  /** The message for a call that only nodes serve. */
+  default String refusal() {
+    return "this is a relay, and only nodes serve this call: use the endpoints "
+        + String.join(",", addresses());
+  }
 }

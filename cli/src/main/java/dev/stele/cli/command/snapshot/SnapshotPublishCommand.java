@@ -11,9 +11,12 @@ import dev.stele.client.LeaseOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.LeaseHeldException;
+import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
+import dev.stele.client.snapshot.Saved;
 import dev.stele.client.snapshot.SnapshotSaver;
 import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.Recipients;
@@ -166,23 +169,33 @@ public final class SnapshotPublishCommand extends StoreCommand {
         WorkFile file = WorkFile.create()) {
       String name = lease == null ? "snapshots/publisher-" + idOf(opened) : lease;
       try (PublisherLease lock = new PublisherLease(client, name)) {
+        StoreSource source = new StoreSource(client, kinds, recipients.parse());
         SnapshotPublisher publisher =
             new SnapshotPublisher(
-                new StoreSource(client, kinds, recipients.parse()),
+                source,
                 opened,
                 lock,
                 Objects.requireNonNull(plan),
                 file.path(),
                 new PublisherEvents(terminal(), isJson(), name)
-                    .andThen(event -> report(client, event)));
+                    .andThen(event -> report(client, event, source, lock)));
         return once ? publishOnce(publisher, name) : publishOn(publisher);
       }
     }
   }
 
-  private void report(StoreClient client, PublisherEvent event) {
-    if (event instanceof Published && kinds.isEmpty()) {
-      SnapshotCommand.reportBackup(client, terminal());
+  private void report(
+      StoreClient client, PublisherEvent event, StoreSource source, PublisherLease lock) {
+    if (!(event instanceof Published)) {
+      return;
+    }
+    Saved saved = Objects.requireNonNull(source.last);
+    SnapshotCommand.reportAge(saved, terminal());
+    if (saved.age().isEmpty()) {
+      lock.isWaived = false;
+      if (kinds.isEmpty()) {
+        SnapshotCommand.reportBackup(client, terminal());
+      }
     }
   }
 
@@ -228,6 +241,11 @@ public final class SnapshotPublishCommand extends StoreCommand {
     private final String name;
     private @Nullable LeaseHandle lease;
 
+    /**
+     * At a relay without a cluster, nobody can grant the lease. The place still refuses to go back.
+     */
+    private boolean isWaived;
+
     PublisherLease(StoreClient store, String name) {
       this.store = store;
       this.name = name;
@@ -250,6 +268,12 @@ public final class SnapshotPublishCommand extends StoreCommand {
         if (e.getCause() instanceof WrongEpochException) {
           store.forgetEpoch();
         }
+        if ((e.getCause() instanceof UnavailableException
+                || e.getCause() instanceof OutcomeUnknownException)
+            && isAtRelay()) {
+          isWaived = true;
+          return true;
+        }
         if (e.getCause() instanceof SteleException failure) {
           throw failure;
         }
@@ -257,9 +281,17 @@ public final class SnapshotPublishCommand extends StoreCommand {
       }
     }
 
+    private boolean isAtRelay() {
+      return store
+          .cluster()
+          .localStatus()
+          .handle((status, failure) -> status != null && status.isOfRelay())
+          .join();
+    }
+
     @Override
     public boolean isHeld() {
-      return lease != null && !lease.remaining().isZero();
+      return isWaived || (lease != null && !lease.remaining().isZero());
     }
 
     /** Releases the lease, so that the next publisher need not wait. */
@@ -282,6 +314,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
     private final SnapshotSaver saver;
     private final Recipients recipients;
     private Identities temporary = Identities.NONE;
+    private @Nullable Saved last;
 
     /**
      * @param kinds the kinds to include; empty for all
@@ -314,7 +347,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
         WorkFile.repair(file.getParent());
         Recipients.Verifiable keys = recipients.withTemporaryKey();
         temporary = keys.identity();
-        saver.encryptedTo(keys.recipients()).saveTo(file);
+        last = saver.encryptedTo(keys.recipients()).saveTo(file);
       } catch (SteleException e) {
         throw noticed(e);
       }

@@ -53,8 +53,8 @@ public final class SnapshotSaveCommand extends StoreCommand {
   @Option(
       names = "--local",
       description =
-          "Save one node's state without a quorum, to rescue a lost cluster. Writes"
-              + " that the node has not received are missing.")
+          "Save one node's state without a quorum, and report its age. To rescue a lost cluster,"
+              + " prefer 'stele snapshot recover', which also reads the node's log.")
   private boolean local;
 
   @Mixin private RecipientOption recipients = new RecipientOption();
@@ -68,7 +68,8 @@ public final class SnapshotSaveCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) {
     Saved saved = save(client, terminal().resolve(file));
-    if (kinds.isEmpty() && !local) {
+    SnapshotCommand.reportAge(saved, terminal());
+    if (kinds.isEmpty() && saved.age().isEmpty()) {
       reportBackup(client, terminal());
     }
     PrintStream report = FileArguments.reports(terminal(), file);
@@ -80,6 +81,11 @@ public final class SnapshotSaveCommand extends StoreCommand {
               .put("facts", saved.summary().facts())
               .put("bytes", saved.summary().bytes())
               .put("sha256", saved.summary().sha256());
+      document.put("confirmed", saved.age().isEmpty());
+      saved
+          .age()
+          .filter(SnapshotCommand::isKnown)
+          .ifPresent(age -> document.put("ageMillis", age.toMillis()));
       report.println(Json.write(document));
     } else {
       report.println(

@@ -105,6 +105,7 @@ final class PublishCommandsTest {
   void unavailableStoreIsReportedAndNothingIsPublished() {
     cli.store.answer(lease);
     cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "no node", null, null));
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), ScriptedStore.info()));
     Result result = cli.run("snapshot", "publish", "backups", "--once");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err()).contains("no node");

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
-import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.call.SessionPool.SessionSequence;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
@@ -113,10 +112,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
 
   @Override
   protected void failed(CallFailure failure) {
-    if (failure.exception() instanceof WrongEpochException) {
-      sentUnder.rejected();
-    }
-    request.failed(endpoint, failure);
+    request.failed(endpoint, request.screen(this, failure));
   }
 
   @Override

@@ -23,6 +23,7 @@ import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
 import dev.stele.client.internal.transport.Route;
+import dev.stele.client.internal.transport.WrongEndpoints;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -69,6 +70,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private boolean reopened;
   private boolean reachedANode;
   private @Nullable TlsException tlsFailure;
+  private @Nullable WrongEpochException wrongEndpoint;
   private volatile boolean broken;
   private volatile boolean hurried;
   private @Nullable SessionSequence place;
@@ -208,8 +210,15 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   /** An attempt was answered. */
   void answered(Attempt<Q, A, R> attempt, ResponseHeader header, A message) {
     EndpointConnection endpoint = attempt.endpoint();
-    endpoint.succeeded();
     long now = rpcClient.scheduler().nanoTime();
+    boolean sameHistory = rpcClient.epochs().observe(attempt.sentUnder(), header, now);
+    if (!sameHistory && rpcClient.epochs().isWrongEndpoint(header)) {
+      failed(
+          endpoint,
+          wrongEndpoints().skip(endpoint, WrongEndpoints.mismatch(header, endpoint), now));
+      return;
+    }
+    endpoint.succeeded();
     if (rpcCall.route() == Route.LEADER) {
       if (header.getLeader().isEmpty()) {
         endpoint.unserved(now, EndpointConnection.RECONNECT_NANOS);
@@ -217,7 +226,6 @@ final class Request<Q, A, R> extends ClientFuture<R> {
         endpoint.served(now);
       }
     }
-    boolean sameHistory = rpcClient.epochs().observe(attempt.sentUnder(), header, now);
     if (sameHistory) {
       rpcClient.endpoints().observe(endpoint, header);
     }
@@ -255,9 +263,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
       return null;
     }
     if (!sameHistory) {
-      String message =
-          "the response is from cluster " + header.getClusterId() + ", epoch " + header.getEpoch();
-      return new WrongEpochException(message + " (" + endpoint + ")", "header");
+      return WrongEndpoints.mismatch(header, endpoint);
     }
     if (rpcCall.monotonic() && header.getRevision() < seenBefore) {
       String message =
@@ -287,6 +293,25 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
   }
 
+  CallFailure screen(Attempt<Q, A, R> attempt, CallFailure failure) {
+    return wrongEndpoints()
+        .screen(attempt.endpoint(), attempt.sentUnder(), failure, rpcClient.scheduler().nanoTime());
+  }
+
+  private WrongEndpoints wrongEndpoints() {
+    return new WrongEndpoints(rpcClient.epochs(), rpcClient.endpoints());
+  }
+
+  /** The refusal that ends this request because every endpoint is of another history, or null. */
+  private @Nullable SteleException lost(CallFailure failure, long now) {
+    if (failure.exception().getCause() instanceof WrongEpochException refusal) {
+      wrongEndpoint = refusal;
+    }
+    return wrongEndpoint != null && failure.retriable() && wrongEndpoints().areAllWrong(now)
+        ? doubt.weigh(CallFailure.last(wrongEndpoint)).exception()
+        : null;
+  }
+
   /** An attempt failed. */
   void failed(EndpointConnection endpoint, CallFailure failure) {
     if (hurried && place != null) {
@@ -309,7 +334,8 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     boolean safeAgain = place != null || rpcCall.method().repeatable();
     CallFailure weighed = safeAgain ? doubt.weigh(failure) : failure;
     lastFailure = weighed.exception();
-    TlsException hopeless = hopeless(endpoint, weighed, now);
+    SteleException lost = lost(failure, now);
+    SteleException hopeless = lost != null ? lost : hopeless(endpoint, weighed, now);
     if (hopeless != null) {
       fail(hopeless);
       return;

@@ -39,7 +39,7 @@ public final class Informers implements AutoCloseable {
    */
   public Informers(
       Function<EpochTracker, Watches> makeWatches, Scheduler time, EpochTracker client) {
-    this.replicas = new Replicas(makeWatches, time);
+    this.replicas = new Replicas(makeWatches, time, client);
     this.client = client;
   }
 

@@ -110,13 +110,19 @@ final class ReplicaSync {
   }
 
   private void beginWithCopy(DefaultReplicaView own) {
-    Optional<String> refusal = context.publisher().judge(own);
+    Optional<String> refusal = judge(own);
     if (refusal.isEmpty()) {
       onCopy.accept(own);
       base = own;
     } else {
       context.problems().passOver("the disk copy: " + refusal.get());
     }
+  }
+
+  private Optional<String> judge(DefaultReplicaView file) {
+    return context.epochs().isOtherCluster(file.clusterId())
+        ? Optional.of("it is of another cluster, " + file.clusterId())
+        : context.publisher().judge(file);
   }
 
   /** Takes a published snapshot if the replica has nothing, or only something old. */
@@ -126,7 +132,7 @@ final class ReplicaSync {
       return;
     }
     Predicate<SnapshotHeader> newer = header -> own == null || isNewer(header, own);
-    published.newest(newer, context.publisher()::judge).ifPresent(found -> base = found);
+    published.newest(newer, this::judge).ifPresent(found -> base = found);
     if (base == null && !published.isEmpty()) {
       double share = (1 + context.time().random()) / 2;
       context.time().schedule((long) (LOOK_NANOS * share), () -> steps.post(this::lookAgain));
@@ -248,7 +254,7 @@ final class ReplicaSync {
       base = aside(header -> isNewer(header, last) && header.revision() >= floor);
     } else if (cause instanceof WrongEpochException) {
       context.epochs().forget();
-      base = failures.get() > 1 ? null : aside(header -> isOther(header, last));
+      base = failures.get() > 1 ? null : aside(header -> isLaterEpoch(header, last));
     } else if (!(cause instanceof ForbiddenException)) {
       // The facts, or the way in which they were requested, cannot be trusted any more.
       base = null;
@@ -264,11 +270,11 @@ final class ReplicaSync {
     return published.newest(wanted, view -> Optional.empty()).orElse(null);
   }
 
-  /** Whether the snapshot is from a later epoch or another cluster. */
-  private static boolean isOther(SnapshotHeader header, @Nullable DefaultReplicaView than) {
-    return than == null
-        || !header.clusterId().equals(than.clusterId())
-        || header.epoch() > than.epoch();
+  private boolean isLaterEpoch(SnapshotHeader header, @Nullable DefaultReplicaView than) {
+    return than != null
+        && header.clusterId().equals(than.clusterId())
+        && !context.epochs().isOtherCluster(header.clusterId())
+        && header.epoch() > than.epoch();
   }
 
   /** Requests a progress notification, for when no selected fact changes. */

@@ -42,10 +42,13 @@ public final class Replicas implements AutoCloseable {
 
   private final Function<EpochTracker, Watches> makeWatches;
   private final Scheduler time;
+  private final EpochTracker client;
   private final Set<Watches> open = ConcurrentHashMap.newKeySet();
 
   /** The replicas of one client. */
-  public Replicas(Function<EpochTracker, Watches> makeWatches, Scheduler time) {
+  public Replicas(
+      Function<EpochTracker, Watches> makeWatches, Scheduler time, EpochTracker client) {
+    this.client = client;
     this.makeWatches = makeWatches;
     this.time = time;
   }
@@ -155,7 +158,7 @@ public final class Replicas implements AutoCloseable {
      */
     DefaultReplica build(boolean prompt, Consumer<DefaultReplicaView> onSwitch) {
       Scheduler time = replicas.time();
-      EpochTracker epochs = new EpochTracker();
+      EpochTracker epochs = replicas.client.forReplica();
       Watches watches = replicas.watches(epochs);
       ReplicaProblems problems = new ReplicaProblems(selection.toString());
       MemoryLimit limit = new MemoryLimit(maxBytes);

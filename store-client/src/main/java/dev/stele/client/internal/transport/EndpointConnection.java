@@ -56,6 +56,7 @@ public final class EndpointConnection {
   /** When the connection was opened, or last served a call. */
   private volatile long usefulNanos;
 
+  private volatile boolean wrong;
   private volatile boolean failing;
   private long failingSinceNanos;
   private volatile int reconnects;
@@ -172,6 +173,7 @@ public final class EndpointConnection {
     // Read first, so that the common case does not write to memory that all threads share.
     if (failures.get() != 0) {
       failures.set(0);
+      wrong = false;
     }
   }
 
@@ -238,6 +240,19 @@ public final class EndpointConnection {
   synchronized void failedLastingly(long nowNanos) {
     failures.incrementAndGet();
     backsOffUntilNanos = nowNanos + BACKOFF_CAP_NANOS;
+  }
+
+  /** The node here is of another history. Returns whether that is news. */
+  synchronized boolean wrong(long nowNanos) {
+    boolean isNews = !wrong;
+    wrong = true;
+    failedLastingly(nowNanos);
+    return isNews;
+  }
+
+  /** Whether a node of another history has answered here in the last seconds. */
+  boolean isWrong(long nowNanos) {
+    return wrong && isBackingOff(nowNanos);
   }
 
   /** Whether the last attempt here failed. */

@@ -160,6 +160,12 @@ public final class Endpoints {
     return next != failed && !next.isBackingOff(nowNanos);
   }
 
+  /** Whether every configured endpoint leads to another history, and no other is left to try. */
+  boolean areAllWrong(long nowNanos) {
+    return configured.stream().allMatch(endpoint -> endpoint.isWrong(nowNanos))
+        && others().stream().allMatch(EndpointConnection::hasFailed);
+  }
+
   /** Records the leader named in a response from this endpoint. */
   public void observe(EndpointConnection endpoint, ResponseHeader header) {
     if (header.getLeader().isEmpty()) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.transport;
 
+import dev.stele.client.error.WrongEpochException;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.Optional;
@@ -8,6 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,10 +19,66 @@ import org.jspecify.annotations.Nullable;
  * store that was restored from a backup has another epoch. Thread-safe, without locks.
  */
 public final class EpochTracker {
+  /** Every release words its refusal like this, and has no field for the epoch. */
+  private static final Pattern REFUSING_EPOCH = Pattern.compile("this is epoch (\\d{1,18}),");
+
   private final AtomicReference<Known> known = new AtomicReference<>(Known.nothing(null));
 
   private volatile IntConsumer onNodes = hash -> {};
   private volatile int nodesHash;
+  private final ClusterPin pin;
+
+  /** The history of the state that a replica resumes from. */
+  private volatile ClusterPin.@Nullable State expected;
+
+  public EpochTracker() {
+    this(new ClusterPin());
+  }
+
+  private EpochTracker(ClusterPin pin) {
+    this.pin = pin;
+  }
+
+  /** A tracker for a replica, which changes epochs by itself but stays in this client's cluster. */
+  public EpochTracker forReplica() {
+    return new EpochTracker(pin);
+  }
+
+  /** Whether the client is known to belong to another cluster than this one. */
+  public boolean isOtherCluster(String clusterId) {
+    return pin.state().excludes(clusterId, Long.MAX_VALUE);
+  }
+
+  /** Whether a node that responds so is of another cluster, or of an epoch before a restore. */
+  public boolean isWrongEndpoint(ResponseHeader header) {
+    return history().excludes(header.getClusterId(), header.getEpoch());
+  }
+
+  /** The same for a node's refusal of a request that was sent under {@code sentUnder}. */
+  boolean isWrongEndpoint(Known sentUnder, WrongEpochException refusal) {
+    ClusterPin.State history = history();
+    if (history.clusterId().isEmpty()
+        || !history.clusterId().equals(sentUnder.header.getClusterId())) {
+      return false;
+    }
+    Matcher epoch = REFUSING_EPOCH.matcher(String.valueOf(refusal.getMessage()));
+    return refusal.field().equals(Optional.of("header.cluster_id"))
+        || (epoch.lookingAt() && Long.parseLong(epoch.group(1)) < history.epoch());
+  }
+
+  private ClusterPin.State history() {
+    ClusterPin.State pinned = pin.state();
+    ClusterPin.State own = expected;
+    boolean isOwnLater =
+        own != null
+            && own.releases() == pinned.releases()
+            && (!own.clusterId().equals(pinned.clusterId()) || own.epoch() > pinned.epoch());
+    return isOwnLater ? own : pinned;
+  }
+
+  void onlyWrongEndpoints() {
+    pin.unreachable();
+  }
 
   /** What is known now. */
   public Known known() {
@@ -46,6 +105,9 @@ public final class EpochTracker {
    * @return false if the answer is from another cluster or epoch
    */
   public boolean observe(Known sentUnder, ResponseHeader header, long nowNanos) {
+    if (isWrongEndpoint(header) || !pin.accept(header.getClusterId(), header.getEpoch())) {
+      return false;
+    }
     Known now = known.get();
     while (now.isNothing() && now == sentUnder && !header.getClusterId().isEmpty()) {
       known.compareAndSet(now, now.learn(header, nowNanos));
@@ -71,11 +133,12 @@ public final class EpochTracker {
   public void expect(String clusterId, long epoch) {
     ResponseHeader here =
         ResponseHeader.newBuilder().setClusterId(clusterId).setEpoch(epoch).build();
+    expected = new ClusterPin.State(clusterId, epoch, pin.state().releases());
     known.updateAndGet(now -> now.matches(here) ? now : Known.of(here, 0, false));
   }
 
   /**
-   * Lets the next answer set the cluster and epoch again.
+   * Lets the next answer of the same cluster set the epoch again.
    *
    * <p>After a restore, many threads see the error and call this, some of them after the new epoch
    * has been learned. Such a late call must not fail the requests of the new epoch, or their
@@ -86,6 +149,22 @@ public final class EpochTracker {
   public Optional<Known> forget() {
     Known before = known.getAndUpdate(now -> now.forgotten != null ? now : Known.nothing(now));
     return before.isNothing() || before.isRecovered() ? Optional.empty() : Optional.of(before);
+  }
+
+  /**
+   * The application's call: like {@link #forget}, and any cluster may answer next. After a restore
+   * the client stays in its cluster, because only the epoch was in doubt.
+   */
+  public Optional<Known> forgetOnRequest() {
+    Known now = known.get();
+    boolean followsRestore = now.last().rejected || now.last().successor;
+    if (pin.isUnreachable() || !followsRestore) {
+      if (pin.isUnreachable()) {
+        now.last().rejected();
+      }
+      pin.release();
+    }
+    return forget();
   }
 
   /** What is known of one cluster and epoch. */

@@ -153,7 +153,10 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
   }
 
   /** Handles a call that is no longer usable. */
-  public void broken(Call<?, ?> ended, CallFailure failure) {
+  public void broken(Call<?, ?> ended, CallFailure reported) {
+    CallFailure failure =
+        wrongEndpoints()
+            .screen(ended.endpoint(), ended.sentUnder(), reported, scheduler.nanoTime());
     if (ended == overdue) {
       cancelOverdue();
     }
@@ -174,6 +177,10 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       backOff(ended, failure);
     }
     onBroken(call, failure);
+  }
+
+  private WrongEndpoints wrongEndpoints() {
+    return new WrongEndpoints(epochs, retries.endpoints());
   }
 
   private void backOff(Call<?, ?> ended, CallFailure failure) {
@@ -321,15 +328,12 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       if (stream.epochs().observe(sentUnder, header, stream.scheduler().nanoTime())) {
         return true;
       }
-      String message =
-          "the stream is from cluster "
-              + header.getClusterId()
-              + ", epoch "
-              + header.getEpoch()
-              + " ("
-              + endpoint
-              + ")";
-      stream.broken(this, CallFailure.last(new WrongEpochException(message, "header")));
+      WrongEpochException mismatch = WrongEndpoints.mismatch(header, endpoint);
+      stream.broken(
+          this,
+          stream.epochs().isWrongEndpoint(header)
+              ? stream.wrongEndpoints().skip(endpoint, mismatch, stream.scheduler().nanoTime())
+              : CallFailure.last(mismatch));
       return false;
     }
 

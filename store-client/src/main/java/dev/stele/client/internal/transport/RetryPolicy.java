@@ -80,6 +80,10 @@ public final class RetryPolicy {
     return only != null ? only : endpoints.pick(rules.route(), failedAt, nowNanos);
   }
 
+  Endpoints endpoints() {
+    return endpoints;
+  }
+
   /** When the last attempt began. */
   public long startedNanos() {
     return startedNanos;

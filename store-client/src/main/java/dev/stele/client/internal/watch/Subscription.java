@@ -498,11 +498,18 @@ public final class Subscription {
   }
 
   private void become(WatchState state, @Nullable SteleException cause) {
-    if (ended || (handle.state() == state && state != WatchState.COMPACTED)) {
+    // A wrong endpoint is news even during an outage.
+    boolean isNews =
+        isWrongEndpoint(cause) && !isWrongEndpoint(handle.status().cause().orElse(null));
+    if (ended || (handle.state() == state && state != WatchState.COMPACTED && !isNews)) {
       return;
     }
     WatchStatus now = new WatchStatus(state, endpoint, Optional.ofNullable(cause));
     handle.become(now);
+  }
+
+  private static boolean isWrongEndpoint(@Nullable Throwable cause) {
+    return cause != null && cause.getCause() instanceof WrongEpochException;
   }
 
   /** Ends the watch with this cause. The listener still gets what was received before. */

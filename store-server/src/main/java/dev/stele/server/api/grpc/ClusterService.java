@@ -45,6 +45,7 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerStateHashes.NodeStateHash;
+import dev.stele.server.port.Relay;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.AdminLog;
 import dev.stele.server.request.Call;
@@ -136,6 +137,18 @@ public final class ClusterService {
 
   public CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
     headers.checkIfFormed(request.getHeader());
+    Optional<Relay> relay = context.membership().relay();
+    if (relay.isPresent()) {
+      return request.getLocal()
+          ? CallResult.now(
+              response(List.of(), List.of())
+                  .addRelays(
+                      NodeStatus.newBuilder()
+                          .setId(context.selfId())
+                          .setRole(NodeStatus.Role.LEARNER))
+                  .build())
+          : CallResult.now(Failure.of(Reason.INVALID_FIELD, relay.get().refusal()));
+    }
     Share share = context.share(call.caller());
     if (!unanswered.tryTake(share)) {
       return CallResult.now(

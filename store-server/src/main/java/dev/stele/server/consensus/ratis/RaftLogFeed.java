@@ -35,6 +35,11 @@ record RaftLogFeed(
   }
 
   @Override
+  public long last() {
+    return division.getRaftLog().getNextIndex() - 1;
+  }
+
+  @Override
   public long first() {
     return division.getRaftLog().getStartIndex();
   }

@@ -21,6 +21,7 @@ import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.FaultPolicy;
@@ -98,6 +99,7 @@ public final class RatisNode implements EntryLog {
   private final CopyHolds holds;
   private final LogPurger purger;
   private final LogFeed feed;
+  private final HistoryGuard history;
   private final LeadershipTransfer transfer;
   private final ElectionTimeouts timeouts;
   private final ClientId client = ClientId.randomId();
@@ -141,6 +143,7 @@ public final class RatisNode implements EntryLog {
     VoteSync votes = new VoteSync(hooks.disk(), faults);
     this.holds = new CopyHolds(ticker);
     this.denied = new DeniedNodes(store);
+    this.history = historyGuard();
     this.stateMachine =
         new StoreStateMachine(
             store, after, ticker, meters, faults, onLeadership, votes, this::division, settings);
@@ -157,6 +160,7 @@ public final class RatisNode implements EntryLog {
                 hooks.network(),
                 votes.guard(() -> !renounced),
                 age::heard,
+                history,
                 new SnapshotInstallHandler(this::division, holds, copyNeeded),
                 ticker,
                 settings.electionTimeoutMin(),
@@ -204,6 +208,19 @@ public final class RatisNode implements EntryLog {
         .setProperties(properties)
         .setParameters(parameters)
         .build();
+  }
+
+  private HistoryGuard historyGuard() throws IOException {
+    return new HistoryGuard(
+        () -> store.meta().identity(),
+        store::applied,
+        () -> division().getInfo().getCurrentTerm(),
+        RestoredLog.firstTerm(settings.raftDirectory()));
+  }
+
+  /** Raises an alarm there if a leader lacks what this node has committed. */
+  public void reportTo(Alarms alarms) {
+    history.reportTo(alarms);
   }
 
   private RaftServer.Division division() {

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
@@ -15,7 +18,27 @@ import org.apache.ratis.util.SizeInBytes;
 
 /** The Raft files of a restored node: an empty log, and its start position. */
 public final class RestoredLog {
+  /** The term of a restored state. */
+  static final long STATE_TERM = 1;
+
+  private static final String TERM_FILE = "restored-term";
+
+  /**
+   * Elections are rarer than this, so a later restore begins above every term of an earlier one.
+   */
+  private static final Duration PER_TERM = Duration.ofMillis(100);
+
   private RestoredLog() {}
+
+  /** The term in which a restored node started; 0 for any other node. */
+  static long firstTerm(Path raft) throws IOException {
+    Path file = raft.resolve(TERM_FILE);
+    try {
+      return Files.exists(file) ? Long.parseLong(Files.readString(file).strip()) : 0;
+    } catch (NumberFormatException e) {
+      throw new IOException(file + " does not contain a term", e);
+    }
+  }
 
   /**
    * Creates these files as if the node had installed a snapshot and had no log yet. Blocks on the
@@ -23,10 +46,13 @@ public final class RestoredLog {
    *
    * @param raft the directory for all of Ratis's files; it is created
    * @param group see {@link RaftDirectory#restored}
-   * @param position the last entry that the state includes. The node starts in that entry's term,
-   *     so that the first leader has a later one
+   * @param position the last entry that the state includes
+   * @param age of the snapshot. It sets the node's first term, which orders the restores of one
+   *     file
    */
-  public static void create(Path raft, String group, LogPosition position) throws IOException {
+  public static void create(Path raft, String group, LogPosition position, Duration age)
+      throws IOException {
+    long term = Math.max(position.term(), age.dividedBy(PER_TERM));
     Files.createDirectories(raft);
     try (RaftStorage storage =
         StorageImplUtils.newRaftStorage(
@@ -35,9 +61,11 @@ public final class RestoredLog {
             RaftStorage.StartupOption.RECOVER,
             CorruptionPolicy.EXCEPTION)) {
       storage.initialize();
-      storage.getMetadataFile().persist(RaftStorageMetadata.valueOf(position.term(), null));
+      storage.getMetadataFile().persist(RaftStorageMetadata.valueOf(term, null));
     }
     Installed.write(raft, position, Bytes.EMPTY);
     RaftDirectory.note(raft, group);
+    DurableFiles.REAL.replace(
+        raft.resolve(TERM_FILE), (term + "\n").getBytes(StandardCharsets.US_ASCII));
   }
 }

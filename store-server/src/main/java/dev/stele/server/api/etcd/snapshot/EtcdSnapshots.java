@@ -237,8 +237,25 @@ public final class EtcdSnapshots {
       }
     }
 
+    /** etcdctl cannot show a warning, and such a snapshot would pass for all that the node has. */
+    private void requireReplayedLog() {
+      boolean lags =
+          context.peerQueries().feed().filter(log -> log.last() > log.applied()).isPresent();
+      if (!isConfirmed
+          && lags
+          && context.leadership().standing().contactAgeMillis() == Long.MAX_VALUE) {
+        throw new RefusedException(
+            EtcdErrors.verbatim(
+                Reason.NO_QUORUM,
+                Status.Code.FAILED_PRECONDITION,
+                "stele: this member has had no leader since it started, so a snapshot would lack acknowledged writes that are"
+                    + " only in its log: restart it with --force-new-cluster, or use 'stele snapshot recover'"));
+      }
+    }
+
     private void send(Account memory) throws IOException {
       stream.check();
+      requireReplayedLog();
       reserve(
           memory, WORK_BYTES + LEASE_BYTES * context.store().meta().usage().facts(KindNames.LEASE));
       long beganNanos = context.ticker().nanos();

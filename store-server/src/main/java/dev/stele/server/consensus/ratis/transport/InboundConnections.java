@@ -371,7 +371,7 @@ final class InboundConnections {
           RequestVoteRequestProto request =
               RequestVoteRequestProto.parser().parseFrom(frame.nioBuffer());
           checkAddresses(caller, request.getServerRequest());
-          caller.arrive(() -> work(caller, call, () -> voter.vote(request)));
+          caller.arrive(() -> work(caller, call, () -> vote(request)));
         }
         case ELECTION -> {
           StartLeaderElectionRequestProto request =
@@ -388,6 +388,11 @@ final class InboundConnections {
         case TERM -> caller.arrive(() -> caller.answer(call, term()));
         default -> throw new IOException(kind + " is not a valid request");
       }
+    }
+
+    private MessageLite vote(RequestVoteRequestProto request) throws IOException {
+      settings.history().check(request);
+      return voter.vote(request);
     }
 
     private MessageLite term() {
@@ -514,6 +519,7 @@ final class InboundConnections {
         return;
       }
       try {
+        settings.history().check(append.request());
         ElectionTimeouts.received(division(), append.request());
         CompletableFuture<AppendEntriesReplyProto> reply =
             roles.append(division(), append.request());

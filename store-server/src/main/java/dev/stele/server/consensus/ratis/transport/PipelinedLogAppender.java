@@ -307,6 +307,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
               getLeaderState()
                   .newAppendEntriesRequestProto(
                       getFollower(), entries, previous, callIds.getAndIncrement()));
+      full =
+          full.toBuilder()
+              .setServerRequest(settings.history().stamp(full.getServerRequest()))
+              .build();
       template = full.toBuilder().clearEntries().build();
       templateNanos = now;
       return full;

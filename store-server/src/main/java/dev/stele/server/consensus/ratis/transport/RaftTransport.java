@@ -185,7 +185,9 @@ final class RaftTransport implements RaftServerRpc {
     return ask(
         request.getServerRequest().getReplyId(),
         FrameKind.VOTE,
-        request,
+        request.toBuilder()
+            .setServerRequest(settings.history().stamp(request.getServerRequest()))
+            .build(),
         RequestVoteReplyProto.parser());
   }
 

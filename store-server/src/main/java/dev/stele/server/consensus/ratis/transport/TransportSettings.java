@@ -10,8 +10,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 
 /**
  * The settings of a node's transport.
@@ -24,6 +27,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
  * @param network the real one, or a test's
  * @param votes checked before anything is sent that other nodes rely on
  * @param commits receives the commit indexes that leaders report
+ * @param history refuses peers of another history
  * @param installs for nodes whose next entries were purged
  * @param electionTimeoutMin of Raft
  * @param electionTimeoutMax of Raft
@@ -39,6 +43,7 @@ public record TransportSettings(
     Network network,
     TransportSettings.VoteGuard votes,
     CommitListener commits,
+    TransportSettings.HistoryCheck history,
     TransportSettings.SnapshotInstalls installs,
     Ticker ticker,
     Duration electionTimeoutMin,
@@ -85,6 +90,18 @@ public record TransportSettings(
   /** How long a peer may be unresponsive before its connection is considered dead. */
   long silenceNanos() {
     return Math.max(SHORTEST_SILENCE_MILLIS * 1_000_000, 2 * electionTimeoutMax.toNanos());
+  }
+
+  /** Throws for a request that would mix another history into this node's. Never blocks. */
+  public interface HistoryCheck {
+    /** Adds what tells this node's history to the addresses of a request. */
+    default RaftRpcRequestProto stamp(RaftRpcRequestProto addresses) {
+      return addresses;
+    }
+
+    default void check(AppendEntriesRequestProto request) throws IOException {}
+
+    default void check(RequestVoteRequestProto request) throws IOException {}
   }
 
   /**

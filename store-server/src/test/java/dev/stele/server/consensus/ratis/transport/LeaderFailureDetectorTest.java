@@ -189,6 +189,7 @@ final class LeaderFailureDetectorTest {
             Network.REAL,
             term -> {},
             (term, index, atNanos) -> {},
+            new TransportSettings.HistoryCheck() {},
             RaftTransportTest.NO_INSTALLS,
             Ticker.SYSTEM,
             electionTimeout,

@@ -119,6 +119,7 @@ final class RaftRolesTest {
             Network.REAL,
             term -> {},
             (term, index, atNanos) -> {},
+            new TransportSettings.HistoryCheck() {},
             null,
             Ticker.SYSTEM,
             Duration.ofMillis(150),

@@ -511,6 +511,7 @@ final class RaftTransportTest {
               }
             },
             (term, index, atNanos) -> {},
+            new TransportSettings.HistoryCheck() {},
             NO_INSTALLS,
             Ticker.SYSTEM,
             Duration.ofMillis(300),

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Alarms;
+import dev.stele.server.port.LogPosition;
+import java.io.IOException;
+import java.util.Optional;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+final class HistoryGuardTest {
+  private final Alarms alarms = new Alarms(Alarms.Listener.NONE);
+
+  private HistoryGuard guard(LogPosition applied, long restoredTerm) {
+    return guard("a", applied, restoredTerm);
+  }
+
+  private HistoryGuard guard(String cluster, LogPosition applied, long restoredTerm) {
+    HistoryGuard guard =
+        new HistoryGuard(
+            () -> Optional.of(new ClusterIdentity(cluster, 0)),
+            () -> applied,
+            () -> 6,
+            restoredTerm);
+    guard.reportTo(alarms);
+    return guard;
+  }
+
+  private static AppendEntriesRequestProto append(long leaderTerm, long term, long index) {
+    return AppendEntriesRequestProto.newBuilder()
+        .setLeaderTerm(leaderTerm)
+        .setPreviousLog(TermIndex.valueOf(term, index).toProto())
+        .build();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, 5, 100", "6, 4, 99", "6, 6, 101", "5, 4, 120"})
+  void acceptsALogThatMayHaveItsEntryAndIgnoresAFormerLeader(long leader, long term, long index)
+      throws IOException {
+    guard(new LogPosition(5, 100), 0).check(append(leader, term, index));
+    assertThat(alarms.raised()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, 100", "6, 40", "4, 100", "4, 120"})
+  void refusesEveryLeaderAfterOneThatLacksItsEntry(long term, long index) {
+    HistoryGuard guard = guard(new LogPosition(5, 100), 0);
+    assertThatThrownBy(() -> guard.check(append(6, term, index)))
+        .hasMessageContaining("committed entry 100");
+    assertThat(alarms.isRaised(Alarm.CORRUPT)).isTrue();
+    assertThatThrownBy(() -> guard.check(append(7, 7, 200))).isInstanceOf(IOException.class);
+  }
+
+  @Test
+  void restoredNodeElectsNoLogFromBeforeItsRestore() throws IOException {
+    HistoryGuard guard = guard(new LogPosition(1, 3), 500);
+    guard.check(vote(1));
+    guard.check(vote(501));
+    assertThatThrownBy(() -> guard.check(vote(320))).hasMessageContaining("earlier restore");
+  }
+
+  @Test
+  void refusesAnotherClusterWhoseLogHasTheSameTerms() throws IOException {
+    LogPosition applied = new LogPosition(6, 100);
+    RaftRpcRequestProto sent =
+        RaftRpcRequestProto.parseFrom(
+            guard("b", applied, 0).stamp(RaftRpcRequestProto.getDefaultInstance()).toByteArray());
+    AppendEntriesRequestProto append = append(6, 6, 100).toBuilder().setServerRequest(sent).build();
+    guard("b", applied, 0).check(append);
+
+    HistoryGuard other = guard("a", applied, 0);
+    assertThatThrownBy(() -> other.check(append)).hasMessageContaining("data of cluster b");
+    assertThatThrownBy(() -> other.check(vote(6).toBuilder().setServerRequest(sent).build()))
+        .hasMessageContaining("data of cluster b");
+  }
+
+  private static RequestVoteRequestProto vote(long lastTerm) {
+    return RequestVoteRequestProto.newBuilder()
+        .setCandidateLastEntry(TermIndex.valueOf(lastTerm, 9).toProto())
+        .build();
+  }
+}
