@@ -9,6 +9,7 @@ import dev.stele.bench.load.BenchLeaseCommand;
 import dev.stele.bench.load.BenchMemberCommand;
 import dev.stele.bench.load.BenchPutCommand;
 import dev.stele.bench.load.BenchWatchCommand;
+import dev.stele.bench.shapes.BenchShapesCommand;
 import dev.stele.cli.CommandRunner;
 import dev.stele.cli.Terminal;
 import picocli.CommandLine;
@@ -30,7 +31,8 @@ import picocli.CommandLine.Command;
       BenchMemberCommand.class,
       BenchJsonCommand.class,
       BenchCompareCommand.class,
-      BenchGrowthCommand.class
+      BenchGrowthCommand.class,
+      BenchShapesCommand.class
     })
 public final class BenchCommand {
   private BenchCommand() {}

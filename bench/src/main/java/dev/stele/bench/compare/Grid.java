@@ -128,7 +128,7 @@ public record Grid(List<String> heads, List<List<String>> rows) {
     return table.text();
   }
 
-  String markdown() {
+  public String markdown() {
     return Stream.concat(Stream.of(heads, Collections.nCopies(heads.size(), "---")), rows.stream())
         .map(cells -> cells.stream().map(cell -> cell.replace("|", "\\|").replace("\n", " ")))
         .map(cells -> cells.collect(Collectors.joining(" | ", "| ", " |\n")))

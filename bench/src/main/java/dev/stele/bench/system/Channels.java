@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Connections to each node. Calls use the connections to one node in turn. A call that fails there
  * starts a search for the leader, and calls fail until it is found. Thread-safe and non-blocking.
  */
-final class Channels implements AutoCloseable {
+public final class Channels implements AutoCloseable {
   private final List<List<ManagedChannel>> nodes = new ArrayList<>();
   private final Callable<Integer> leader;
   private final AtomicInteger turn = new AtomicInteger();
@@ -43,18 +43,29 @@ final class Channels implements AutoCloseable {
     this.leader = leader;
   }
 
+  /** Connections that stay with the first of the endpoints. */
+  public Channels(Endpoints endpoints, int connections) {
+    this(endpoints, connections, 0, () -> 0);
+  }
+
   /** The connections to the current node. */
-  List<ManagedChannel> current() {
+  public List<ManagedChannel> current() {
     return current;
   }
 
   /** Makes a unary call. Its future completes on the transport's thread. */
   <Q, A> CompletableFuture<A> call(MethodDescriptor<Q, A> method, Q request) {
+    return call(method, request, CallOptions.DEFAULT);
+  }
+
+  /** The same with options, such as a deadline. */
+  public <Q, A> CompletableFuture<A> call(
+      MethodDescriptor<Q, A> method, Q request, CallOptions options) {
     List<ManagedChannel> node = current;
     Channel channel = node.get(Math.floorMod(turn.getAndIncrement(), node.size()));
     CompletableFuture<A> result = new CompletableFuture<>();
     ClientCalls.asyncUnaryCall(
-        channel.newCall(method, CallOptions.DEFAULT),
+        channel.newCall(method, options),
         request,
         new StreamObserver<>() {
           private @Nullable A response;

@@ -7,7 +7,7 @@ import java.util.List;
 
 /** Running nodes. */
 public interface Cluster extends AutoCloseable {
-  /** The process ids, by node; 0 for one that does not run. */
+  /** The process ids, by node and then by relay; 0 for one that does not run. */
   List<Long> pids();
 
   /** Waits for a leader, and returns its index. */
@@ -20,6 +20,11 @@ public interface Cluster extends AutoCloseable {
 
   /** Where this kind of client reaches the nodes. */
   Endpoints endpoints(Client client);
+
+  /** The same for a client that chooses TLS, with {@link Security#OPTIONAL_TLS}. */
+  default Endpoints tlsEndpoints(Client client) {
+    return endpoints(client);
+  }
 
   /**
    * Connects a client.

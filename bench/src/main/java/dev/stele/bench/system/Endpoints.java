@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 
 /**
@@ -34,8 +35,18 @@ public record Endpoints(List<String> addresses, Optional<Path> certificate) {
   /** One listener of each node of a local cluster, for its administrator. */
   static Endpoints of(DevPlan plan, Function<DevNode, String> listener) {
     return new Endpoints(
-        plan.all().stream().map(listener).toList(),
+        Stream.concat(plan.all().stream(), plan.allRelays().stream()).map(listener).toList(),
         plan.secure() ? Optional.of(plan.adminFile()) : Optional.empty());
+  }
+
+  /** The same addresses, with the administrator's certificate. */
+  Endpoints withTls(DevPlan plan) {
+    return new Endpoints(addresses, Optional.of(plan.adminFile()));
+  }
+
+  /** Only one of the nodes. */
+  public Endpoints only(int node) {
+    return new Endpoints(List.of(addresses.get(node)), certificate);
   }
 
   List<ManagedChannel> channels() {

@@ -14,15 +14,22 @@ import java.util.concurrent.TimeUnit;
 
 final class EtcdCluster extends ProcessCluster {
   private final Endpoints endpoints;
+  private final Endpoints tlsEndpoints;
 
-  EtcdCluster(List<Launch> launches, Endpoints endpoints) {
+  EtcdCluster(List<Launch> launches, Endpoints endpoints, Endpoints tlsEndpoints) {
     super(launches, endpoints);
     this.endpoints = endpoints;
+    this.tlsEndpoints = tlsEndpoints;
   }
 
   @Override
   public Endpoints endpoints(Client client) {
     return endpoints;
+  }
+
+  @Override
+  public Endpoints tlsEndpoints(Client client) {
+    return tlsEndpoints;
   }
 
   @Override

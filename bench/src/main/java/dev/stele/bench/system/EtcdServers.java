@@ -49,18 +49,22 @@ public record EtcdServers(Path program) implements Servers {
   @Override
   public Cluster start(Path directory, int basePort, int nodes, Security security)
       throws IOException {
-    DevPlan plan = DevPlan.create(directory, nodes, basePort, security != Security.NONE);
-    if (plan.secure()) {
+    DevPlan plan = DevPlan.create(directory, nodes, basePort, security.requiresTls());
+    boolean both = security == Security.OPTIONAL_TLS;
+    if (security != Security.NONE) {
       plan.makeCertificates();
     }
     List<ProcessCluster.Launch> launches =
-        plan.all().stream().map(node -> launch(plan, node)).toList();
-    return new EtcdCluster(launches, Endpoints.of(plan, DevNode::client)).start();
+        plan.all().stream().map(node -> launch(plan, node, both)).toList();
+    Endpoints endpoints = Endpoints.of(plan, DevNode::client);
+    Endpoints tls = both ? Endpoints.of(plan, DevNode::etcd).withTls(plan) : endpoints;
+    return new EtcdCluster(launches, endpoints, tls).start();
   }
 
-  private ProcessCluster.Launch launch(DevPlan plan, DevNode node) {
+  private ProcessCluster.Launch launch(DevPlan plan, DevNode node, boolean tlsPort) {
     String scheme = plan.secure() ? "https://" : "http://";
-    Function<DevNode, String> peer = each -> scheme + "127.0.0.1:" + (each.port() + 1);
+    String peerScheme = tlsPort ? "https://" : scheme;
+    Function<DevNode, String> peer = each -> peerScheme + "127.0.0.1:" + (each.port() + 1);
     List<String> all = plan.all().stream().map(each -> each.id() + "=" + peer.apply(each)).toList();
     List<String> command =
         new ArrayList<>(
@@ -68,14 +72,17 @@ public record EtcdServers(Path program) implements Servers {
                 program.toString(),
                 "--name=" + node.id(),
                 "--data-dir=" + node.data(),
-                "--listen-client-urls=" + scheme + node.client(),
+                "--listen-client-urls="
+                    + scheme
+                    + node.client()
+                    + (tlsPort ? ",https://" + node.etcd() : ""),
                 "--advertise-client-urls=" + scheme + node.client(),
                 "--listen-peer-urls=" + peer.apply(node),
                 "--initial-advertise-peer-urls=" + peer.apply(node),
                 "--initial-cluster=" + String.join(",", all),
                 "--initial-cluster-state=new",
                 "--quota-backend-bytes=" + (8L << 30)));
-    if (plan.secure()) {
+    if (plan.secure() || tlsPort) {
       command.addAll(tlsFlags(plan.certificate(node.id())));
     }
     // Version 3.4 needs the first variable to run on 64-bit ARM; elsewhere it has no effect.

@@ -16,16 +16,19 @@ import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.HelloRequest;
 import dev.stele.proto.v1.ReadMode;
 import dev.stele.proto.v1.ResponseHeader;
+import dev.stele.tls.CertificateName;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** A cluster of Stele servers, started by a launcher. */
 public final class SteleCluster extends ProcessCluster {
@@ -38,6 +41,9 @@ public final class SteleCluster extends ProcessCluster {
 
   /** Asynchronous, so that a busy disk does not lengthen the pauses. */
   private static final String GC_LOG = "-Xlog:async -Xlog:gc:stdout";
+
+  /** The first TLS handshake of a cold JVM takes seconds on a busy machine. */
+  private static final Duration PREPARE_TIMEOUT = Duration.ofSeconds(60);
 
   private final DevPlan plan;
   private final Security security;
@@ -60,7 +66,10 @@ public final class SteleCluster extends ProcessCluster {
       throws IOException {
     plan.saveNodes();
     List<Launch> launches = new ArrayList<>();
-    for (DevNode node : plan.all()) {
+    if (security == Security.OPTIONAL_TLS) {
+      plan.makeCertificates();
+    }
+    for (DevNode node : servers(plan)) {
       Map<String, String> variables = new HashMap<>(environment);
       variables.keySet().retainAll(JVM_VARIABLES);
       variables.merge("STELE_JAVA_OPTS", GC_LOG, (given, log) -> log + " " + given);
@@ -69,6 +78,13 @@ public final class SteleCluster extends ProcessCluster {
       if (security == Security.TLS) {
         // Instead of the file's "enforce": without permissions, nothing is checked.
         variables.put("STELE_CLUSTER_AUTH", "");
+      }
+      if (security == Security.OPTIONAL_TLS) {
+        Path certificate = plan.certificate(node.id());
+        variables.put("STELE_TLS_MODE", "allow");
+        variables.put("STELE_TLS_CERT", certificate.toString());
+        variables.put("STELE_TLS_KEY", Endpoints.key(certificate).toString());
+        variables.put("STELE_TLS_CA", Endpoints.authority(certificate).toString());
       }
       List<String> command =
           List.of(launcher.toString(), "server", "--config", node.config().toString());
@@ -82,20 +98,34 @@ public final class SteleCluster extends ProcessCluster {
     return Endpoints.of(plan, client == Client.ETCD ? DevNode::etcd : DevNode::client);
   }
 
+  @Override
+  public Endpoints tlsEndpoints(Client client) {
+    return security == Security.NONE ? endpoints(client) : endpoints(client).withTls(plan);
+  }
+
+  private static List<DevNode> servers(DevPlan plan) {
+    return Stream.concat(plan.all().stream(), plan.allRelays().stream()).toList();
+  }
+
   /** Raises the fact limit, and grants the load's clients access. */
   @Override
   void prepare() throws IOException {
     for (int node = 0; node < plan.nodes(); node++) {
-      String http = plan.all().get(node).http();
-      node(node).await("ready", START_TIMEOUT, () -> ChildProcess.isReady(http));
+      awaitReady(node);
     }
     // In a new cluster that enforces permissions, only nodes have access.
-    Endpoints asAdmin = endpoints(Client.LIBRARY);
+    Endpoints asAdmin = tlsEndpoints(Client.LIBRARY);
     Endpoints asNode =
         new Endpoints(
-            asAdmin.addresses(), asAdmin.certificate().map(admin -> plan.certificate("n0")));
-    try (StoreClient client = asNode.client().build()) {
+            asAdmin.addresses().subList(0, plan.nodes()),
+            asAdmin.certificate().map(admin -> plan.certificate("n0")));
+    try (StoreClient client =
+        asNode.client().connectTimeout(PREPARE_TIMEOUT).requestTimeout(PREPARE_TIMEOUT).build()) {
       client.facts().put(Keys.kind("config"), KindPolicy.builtIn().withMaxFacts(MAX_FACTS)).join();
+      for (DevNode relay : plan.allRelays()) {
+        String name = CertificateName.relay(plan.name(), relay.id()).uri();
+        put(client, "stele-auth/grant/" + relay.id(), "name " + name + "\nrole relay");
+      }
       if (security == Security.PERMISSIONS) {
         // Not the admin role: it allows everything, so no permission lookup would happen.
         put(client, "stele-auth/role/load", "read /\nwrite /");
@@ -108,6 +138,14 @@ public final class SteleCluster extends ProcessCluster {
     } catch (CompletionException e) {
       throw new IOException("cannot prepare the cluster: " + Failure.of(e).reason(), e);
     }
+    for (int relay = 0; relay < plan.relays(); relay++) {
+      awaitReady(plan.nodes() + relay);
+    }
+  }
+
+  private void awaitReady(int server) throws IOException {
+    String http = servers(plan).get(server).http();
+    node(server).await("ready", START_TIMEOUT, () -> ChildProcess.isReady(http));
   }
 
   private static long put(StoreClient client, String key, String text) {

@@ -14,9 +14,12 @@ public final class SteleServers implements Servers {
   private final String name;
   private final Installation installation;
   private final Map<String, String> environment;
+  private final int relays;
   private Description description = new Description("not started", List.of(), List.of());
 
-  private SteleServers(String name, Installation installation, Map<String, String> environment) {
+  private SteleServers(
+      String name, Installation installation, Map<String, String> environment, int relays) {
+    this.relays = relays;
     this.name = name;
     this.installation = installation;
     this.environment = Map.copyOf(environment);
@@ -30,6 +33,12 @@ public final class SteleServers implements Servers {
    */
   public static Servers find(Map<String, String> environment, @Nullable Path other)
       throws IOException {
+    return find(environment, other, 0);
+  }
+
+  /** The same, for clusters that also have relays. */
+  public static Servers find(Map<String, String> environment, @Nullable Path other, int relays)
+      throws IOException {
     String name = other == null ? "stele" : "baseline";
     String launcher = environment.getOrDefault("STELE_LAUNCHER", "");
     if (launcher.isEmpty()) {
@@ -39,7 +48,10 @@ public final class SteleServers implements Servers {
     Path own = Path.of(launcher).toRealPath().resolveSibling("");
     Path home = own.resolve("bench/target").resolve(other == null ? "installation" : name);
     return new SteleServers(
-        name, new Installation(other == null ? own : other.toRealPath(), home), environment);
+        name,
+        new Installation(other == null ? own : other.toRealPath(), home),
+        environment,
+        relays);
   }
 
   @Override
@@ -62,7 +74,8 @@ public final class SteleServers implements Servers {
       throws IOException, InterruptedException {
     Path launcher = installation.update(environment);
     String version = ProcessCluster.version(launcher);
-    DevPlan plan = DevPlan.create(directory, nodes, basePort, security != Security.NONE);
+    DevPlan plan =
+        DevPlan.create(directory, nodes, basePort, security.requiresTls()).withRelays(relays);
     Cluster cluster = SteleCluster.start(launcher, environment, plan, security);
     long pid = cluster.pids().get(0);
     Installation.Jvm jvm = installation.inspect(pid, environment);

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * One stream of a method on each connection, and the requests that wait for a response on them.
  * After a stream has failed, the next request opens new ones. Thread-safe.
  */
-final class Streams<Q, A> {
+public final class Streams<Q, A> {
   private final Channels channels;
   private final MethodDescriptor<Q, A> method;
   private final Consumer<A> receiver;
@@ -28,14 +28,14 @@ final class Streams<Q, A> {
   /**
    * @param receiver handles each response, on its transport's thread
    */
-  Streams(Channels channels, MethodDescriptor<Q, A> method, Consumer<A> receiver) {
+  public Streams(Channels channels, MethodDescriptor<Q, A> method, Consumer<A> receiver) {
     this.channels = channels;
     this.method = method;
     this.receiver = receiver;
   }
 
   /** Returns a future for {@link #complete}. Call this before sending the request. */
-  CompletableFuture<Void> expect(Object key) {
+  public CompletableFuture<Void> expect(Object key) {
     return pending.computeIfAbsent(key, absent -> new CompletableFuture<>());
   }
 
@@ -44,7 +44,7 @@ final class Streams<Q, A> {
    *
    * @param problem null for success
    */
-  void complete(Object key, @Nullable String problem) {
+  public void complete(Object key, @Nullable String problem) {
     CompletableFuture<Void> waiting = pending.remove(key);
     if (waiting != null && problem == null) {
       waiting.complete(null);
@@ -58,7 +58,7 @@ final class Streams<Q, A> {
   }
 
   /** Sends a request. Requests with the same number use the same stream. */
-  synchronized void send(long number, Q request) {
+  public synchronized void send(long number, Q request) {
     if (broken) {
       broken = false;
       open = channels.current().stream().map(this::open).toList();

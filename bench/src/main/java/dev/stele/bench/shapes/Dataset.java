@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.shapes;
+
+import com.google.protobuf.ByteString;
+import dev.stele.bench.shapes.Shape.Store;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+
+/**
+ * The keys of one {@link Store}, under a prefix of its own. Live keys are numbered. Each has a gap
+ * before it, where a store with deleted keys has them, so that every range read passes over some.
+ */
+final class Dataset {
+  /** The number of keys that a count or a limit ranges over. */
+  static final int SPAN = 1_000;
+
+  static final int LOCKS = 16;
+
+  /** The key with the long history. */
+  static final int HOT = 1;
+
+  private static final int BATCH = 100;
+  private static final int VALUE_BYTES = 100;
+  private static final int SMALL_KEYS = 2_000;
+  private static final int VERSIONS = 20_000;
+  private static final int DELETED_BATCHES = 2_400;
+
+  /** Leaves room for the callers' own, because a cluster has at most 100,000. */
+  private static final int LEASES = 97_000;
+
+  private final Store store;
+  private final int divisor;
+  private final int size;
+  private long pastRevision;
+
+  /**
+   * @param divisor 1 for the full size; tests use less data
+   */
+  Dataset(Store store, int divisor) {
+    this.store = store;
+    this.divisor = divisor;
+    this.size =
+        store.full() == Store.MILLION
+            ? Math.max(SMALL_KEYS, scaled(1_000_000) / divisor)
+            : SMALL_KEYS;
+  }
+
+  private int scaled(int full) {
+    return full / (store == store.full() ? 1 : 10);
+  }
+
+  Store kind() {
+    return store.full();
+  }
+
+  /** The number of live keys. */
+  int size() {
+    return size;
+  }
+
+  /**
+   * A revision at which the live keys exist, before the long history and the uncompacted deletes.
+   */
+  long pastRevision() {
+    return pastRevision;
+  }
+
+  /** The number of changes to other keys that a resumed watch is behind. */
+  int backlog() {
+    return kind() == Store.HISTORY || kind() == Store.DELETED ? VERSIONS / divisor : 1_000;
+  }
+
+  /** The start of the gap before a live key. */
+  String gap(int number) {
+    return Shape.word(store) + "." + (10_000_000 + number);
+  }
+
+  String key(int number) {
+    return gap(number) + "z";
+  }
+
+  String lock(int number) {
+    return Shape.word(store) + ".lock" + number % LOCKS;
+  }
+
+  static ByteString value(String key) {
+    return ByteString.copyFromUtf8(key + "=".repeat(VALUE_BYTES - key.length()));
+  }
+
+  static List<String> numbered(String prefix, int count) {
+    return IntStream.range(0, count).mapToObj(i -> prefix + (1_000 + i)).toList();
+  }
+
+  /**
+   * Writes the data.
+   *
+   * @param protocols of the server; etcd's is the first
+   */
+  void fill(Setup setup, List<Protocol> protocols) throws IOException, InterruptedException {
+    Protocol etcd = protocols.get(0);
+    setup.each(
+        size / BATCH,
+        16,
+        batch ->
+            etcd.put(
+                IntStream.range(batch * BATCH, (batch + 1) * BATCH).mapToObj(this::key).toList(),
+                Dataset::value,
+                Protocol.Lease.NONE));
+    if (kind() == Store.DELETED) {
+      putAndDelete(setup, etcd, "c", scaled(BATCH));
+      long revision = setup.one(() -> touch(etcd));
+      for (Protocol protocol : protocols) {
+        setup.one(() -> protocol.compact(revision));
+      }
+    }
+    pastRevision = setup.one(() -> touch(etcd));
+    switch (kind()) {
+      case DELETED -> putAndDelete(setup, etcd, "u", scaled(BATCH / 10));
+      case HISTORY -> setup.each(scaled(VERSIONS) / divisor, 256, version -> touch(etcd));
+      case LEASES -> setup.each(LEASES / divisor, 256, number -> etcd.grant(""));
+      default -> {}
+    }
+  }
+
+  private CompletableFuture<Long> touch(Protocol protocol) {
+    return protocol.put(List.of(key(HOT)), Dataset::value, Protocol.Lease.NONE);
+  }
+
+  /**
+   * A third each: before the first live key, as in a queue; between the others; as earlier holders
+   * of the locks.
+   */
+  private void putAndDelete(Setup setup, Protocol etcd, String tag, int keysPerBatch)
+      throws IOException, InterruptedException {
+    setup.each(
+        DELETED_BATCHES / divisor,
+        32,
+        batch -> {
+          String place =
+              switch (batch % 3) {
+                case 0 -> gap(0);
+                case 1 -> gap(1 + batch / 3 * divisor);
+                default -> lock(batch / 3) + "/";
+              };
+          String prefix = place + tag + batch + ".";
+          return etcd.put(numbered(prefix, keysPerBatch), Dataset::value, Protocol.Lease.NONE)
+              .thenCompose(put -> etcd.delete(prefix, prefix + "z"));
+        });
+  }
+}
