@@ -4,7 +4,9 @@ package dev.stele.server.watch;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -16,9 +18,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>This is an interval tree: a search tree of ranges in which each node knows the greatest end
  * below it (Cormen et al., Introduction to Algorithms, 14.3). It is balanced as a treap (Seidel and
- * Aragon, 1996). Members with equal ranges share a node. One thread uses it.
+ * Aragon, 1996). Members with equal ranges share a node. Ranges of a single key, the most common
+ * kind, are in a hash table instead. One thread uses it.
  */
 final class IntervalTree<T> {
+  private final Map<Key, Set<T>> singles = new HashMap<>();
   private @Nullable Node<T> root;
   private int ranges;
 
@@ -27,12 +31,28 @@ final class IntervalTree<T> {
 
   /** Adds {@code member} with {@code range}. Each pair may be added once. */
   void add(KeyRange range, T member) {
-    root = add(root, range, member);
+    if (isSingle(range)) {
+      singles.computeIfAbsent(Key.trusted(range.from()), key -> new LinkedHashSet<>(2)).add(member);
+    } else {
+      root = add(root, range, member);
+    }
   }
 
   /** Removes {@code member} with {@code range}, if it is there. */
   void remove(KeyRange range, T member) {
-    root = remove(root, range, member);
+    if (isSingle(range)) {
+      singles.computeIfPresent(
+          Key.trusted(range.from()),
+          (key, members) -> members.remove(member) && members.isEmpty() ? null : members);
+    } else {
+      root = remove(root, range, member);
+    }
+  }
+
+  private static boolean isSingle(KeyRange range) {
+    Bytes from = range.from();
+    Bytes to = range.to().orElse(from);
+    return to.length() == from.length() + 1 && to.at(from.length()) == 0 && to.startsWith(from);
   }
 
   /**
@@ -40,16 +60,20 @@ final class IntervalTree<T> {
    * remove any.
    */
   void find(Key key, Consumer<? super T> found) {
+    Set<T> members = singles.isEmpty() ? null : singles.get(key);
+    if (members != null) {
+      members.forEach(found);
+    }
     find(root, key.bytes(), found);
   }
 
   /** The number of different ranges. */
   int ranges() {
-    return ranges;
+    return ranges + singles.size();
   }
 
   boolean isEmpty() {
-    return root == null;
+    return root == null && singles.isEmpty();
   }
 
   private static <T> void find(@Nullable Node<T> from, Bytes key, Consumer<? super T> found) {
@@ -83,11 +107,16 @@ final class IntervalTree<T> {
     if (order < 0) {
       Node<T> left = add(node.left, range, member);
       node.left = left;
-      return left.priority > node.priority ? rotateRight(node, left) : measured(node);
+      return left.priority > node.priority ? rotateRight(node, left) : widened(node, range);
     }
     Node<T> right = add(node.right, range, member);
     node.right = right;
-    return right.priority > node.priority ? rotateLeft(node, right) : measured(node);
+    return right.priority > node.priority ? rotateLeft(node, right) : widened(node, range);
+  }
+
+  private static <T> Node<T> widened(Node<T> node, KeyRange added) {
+    node.greatestEnd = later(node.greatestEnd, added.to());
+    return node;
   }
 
   private @Nullable Node<T> remove(@Nullable Node<T> node, KeyRange range, T member) {
@@ -169,7 +198,7 @@ final class IntervalTree<T> {
   private static final class Node<T> {
     private final KeyRange range;
     private final long priority;
-    private final Set<T> members = new LinkedHashSet<>();
+    private final Set<T> members = new LinkedHashSet<>(2);
     private @Nullable Node<T> left;
     private @Nullable Node<T> right;
     private Optional<Bytes> greatestEnd;

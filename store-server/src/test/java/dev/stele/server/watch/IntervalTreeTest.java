@@ -45,7 +45,8 @@ final class IntervalTreeTest {
 
   private static KeyRange range(Random random) {
     Bytes from = bytes(random);
-    return switch (random.nextInt(4)) {
+    return switch (random.nextInt(5)) {
+      case 2 -> KeyRange.single(Key.trusted(from));
       case 0 -> KeyRange.prefix(from);
       case 1 -> new KeyRange(from, Optional.empty());
       default -> new KeyRange(from, Optional.of(bytes(random)));
