@@ -10,6 +10,7 @@ import dev.stele.server.storage.WriteBatches.ReclaimBatch;
 import dev.stele.server.storage.codec.RowCodec.ChangeCodec;
 import dev.stele.server.storage.rocks.ColumnFamily;
 import dev.stele.server.storage.rocks.RocksDatabase;
+import dev.stele.server.storage.scan.RocksView;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -18,6 +18,7 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.codec.RowCodec.LeaseRows;
 import dev.stele.server.storage.codec.RowCodec.SessionCodec;
+import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -367,7 +368,7 @@ final class MemTable {
    * Changes in memory, in the order of their positions. One thread appends. Any thread may read the
    * first {@code count} changes if it received {@code count} after they were appended.
    */
-  static final class ChangeList {
+  static final class ChangeList extends AbstractList<Change> {
     private static final int CHUNK = 1 << 10;
 
     private volatile Change[][] chunks = new Change[8][];
@@ -388,11 +389,13 @@ final class MemTable {
     }
 
     /** The number of changes. For the appending thread, or after the last change was appended. */
-    int size() {
+    @Override
+    public int size() {
       return size;
     }
 
-    Change get(int index) {
+    @Override
+    public Change get(int index) {
       return chunks[index / CHUNK][index % CHUNK];
     }
 

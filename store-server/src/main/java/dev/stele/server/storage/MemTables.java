@@ -20,6 +20,7 @@ import dev.stele.server.storage.codec.MetaCodec;
 import dev.stele.server.storage.codec.RowCodec.ChangeCodec;
 import dev.stele.server.storage.rocks.ColumnFamily;
 import dev.stele.server.storage.rocks.RocksDatabase;
+import dev.stele.server.storage.scan.SegmentCache;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -24,6 +24,8 @@ import dev.stele.server.storage.rocks.ColumnFamily;
 import dev.stele.server.storage.rocks.FileMerger;
 import dev.stele.server.storage.rocks.RocksDatabase;
 import dev.stele.server.storage.rocks.Throttle;
+import dev.stele.server.storage.scan.SegmentCache;
+import dev.stele.server.storage.scan.VersionIndex;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -18,6 +18,8 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.storage.rocks.RocksDatabase;
+import dev.stele.server.storage.scan.RocksView;
+import dev.stele.server.storage.scan.SegmentCache;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -16,6 +16,7 @@ import dev.stele.server.storage.codec.HeadCodec;
 import dev.stele.server.storage.codec.MetaCodec.MetaRows;
 import dev.stele.server.storage.rocks.RocksDatabase;
 import dev.stele.server.storage.rocks.RocksDatabase.DataFile;
+import dev.stele.server.storage.scan.RocksView;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;

@@ -28,6 +28,8 @@ import dev.stele.server.storage.codec.RowCodec.SessionCodec;
 import dev.stele.server.storage.codec.RowCodec.TombstoneCodec;
 import dev.stele.server.storage.rocks.ColumnFamily;
 import dev.stele.server.storage.rocks.RocksDatabase;
+import dev.stele.server.storage.scan.RocksView;
+import dev.stele.server.storage.scan.VersionIndex;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;

@@ -19,6 +19,8 @@ import dev.stele.server.core.view.EtcdReader;
 import dev.stele.server.core.view.FactPage;
 import dev.stele.server.core.view.PastFact;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.storage.scan.SegmentScan;
+import dev.stele.server.storage.scan.VersionIndex;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

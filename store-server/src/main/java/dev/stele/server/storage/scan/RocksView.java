@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.storage;
+package dev.stele.server.storage.scan;
 
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
@@ -44,7 +44,7 @@ import org.rocksdb.Slice;
  * Reads rows from RocksDB as of the snapshot in {@code options}. Any thread, as long as the
  * snapshot exists.
  */
-final class RocksView {
+public final class RocksView {
   /** The initial size of the buffers of a scan. */
   private static final int BUFFER_BYTES = 128;
 
@@ -53,16 +53,16 @@ final class RocksView {
   private final Facts facts = new Facts();
   private final Heads heads = new Heads();
 
-  RocksView(RocksDatabase database, ReadOptions options) {
+  public RocksView(RocksDatabase database, ReadOptions options) {
     this.database = database;
     this.options = options;
   }
 
-  Optional<Row> row(Key key) {
+  public Optional<Row> row(Key key) {
     return facts.get(key);
   }
 
-  Optional<Session> session(SessionId id) {
+  public Optional<Session> session(SessionId id) {
     BinaryWriter key = new BinaryWriter(SessionId.BYTES);
     SessionCodec.writeKey(id, key);
     byte[] value = database.get(ColumnFamily.SESSIONS, options, key.toBytes());
@@ -70,7 +70,7 @@ final class RocksView {
   }
 
   /** Reads a reply that is stored apart from its session. */
-  Bytes reply(SessionId id, long sequence) {
+  public Bytes reply(SessionId id, long sequence) {
     byte[] key = SessionCodec.replyKey(id, sequence).unsafeArray();
     byte[] row = database.get(ColumnFamily.SESSIONS, options, key);
     if (row != null) {
@@ -92,7 +92,7 @@ final class RocksView {
    * The replies that are in the row of a session, however long they are. Format 4 stored all
    * replies there.
    */
-  List<StoredReply> repliesInRow(SessionId id) {
+  public List<StoredReply> repliesInRow(SessionId id) {
     BinaryWriter key = new BinaryWriter(SessionId.BYTES);
     SessionCodec.writeKey(id, key);
     byte[] row = database.get(ColumnFamily.SESSIONS, options, key.toBytes());
@@ -107,7 +107,7 @@ final class RocksView {
    * Reads the replies of {@code session} that are stored apart. Throws if one is missing or differs
    * from the original reply.
    */
-  void checkReplies(Session session) {
+  public void checkReplies(Session session) {
     if (!session.hasRepliesApart() || !repliesInRow(session.id()).isEmpty()) {
       return;
     }
@@ -128,7 +128,7 @@ final class RocksView {
   /**
    * Passes the sessions with ids after {@code after} to {@code visitor}, until it returns false.
    */
-  void scanSessions(Optional<SessionId> after, Predicate<Session> visitor) {
+  public void scanSessions(Optional<SessionId> after, Predicate<Session> visitor) {
     try (RocksIterator iterator = database.iterator(ColumnFamily.SESSIONS, options)) {
       BinaryWriter from = new BinaryWriter(SessionId.BYTES + 1);
       after.ifPresent(
@@ -163,7 +163,7 @@ final class RocksView {
     }
   }
 
-  Optional<Change> change(Position position) {
+  public Optional<Change> change(Position position) {
     byte[] value = changeRow(position);
     try {
       return value == null ? Optional.empty() : Optional.of(ChangeCodec.read(position, value));
@@ -173,7 +173,7 @@ final class RocksView {
   }
 
   /** The row that the change at {@code position} replaced, if history stores it with the change. */
-  Optional<Row> keptBefore(Position position) {
+  public Optional<Row> keptBefore(Position position) {
     byte[] value = changeRow(position);
     try {
       return value == null ? Optional.empty() : ChangeCodec.readBefore(value);
@@ -192,7 +192,7 @@ final class RocksView {
    * Visits changes from {@code from} on. Returns whether the visitor still wanted more after the
    * last one.
    */
-  boolean scanChanges(Position from, History.ChangeVisitor visitor) {
+  public boolean scanChanges(Position from, History.ChangeVisitor visitor) {
     BinaryWriter key = new BinaryWriter(12);
     ChangeCodec.writeKey(from, key);
     boolean wantsMore = true;
@@ -225,7 +225,7 @@ final class RocksView {
   }
 
   /** Visits tombstones from {@code from} on, until the visitor returns false. */
-  void scanTombstones(Position from, Predicate<Tombstone> visitor) {
+  public void scanTombstones(Position from, Predicate<Tombstone> visitor) {
     BinaryWriter key = new BinaryWriter(12);
     TombstoneCodec.writeKey(from, key);
     try (RocksIterator iterator = database.iterator(ColumnFamily.TOMBSTONES, options)) {
@@ -246,28 +246,28 @@ final class RocksView {
   }
 
   /** The first change of {@code key} from {@code from} on that the {@link VersionIndex} has. */
-  Optional<Change> sampledChange(Key key, Position from) {
+  public Optional<Change> sampledChange(Key key, Position from) {
     return VersionIndex.next(database, options, key, from)
         .flatMap(this::change)
         .filter(change -> change.key().equals(key));
   }
 
-  void scan(KeyRange range, View.RowVisitor visitor) {
+  public void scan(KeyRange range, View.RowVisitor visitor) {
     facts.scan(range, visitor::visit);
   }
 
   /**
    * Visits the heads in {@code range}, which has an upper bound, until the visitor returns false.
    */
-  void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+  public void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
     heads.scan(range, visitor);
   }
 
-  SegmentScan.Table<Row> facts() {
+  public SegmentScan.Table<Row> facts() {
     return facts;
   }
 
-  SegmentScan.Table<EtcdHead> heads() {
+  public SegmentScan.Table<EtcdHead> heads() {
     return heads;
   }
 
@@ -397,7 +397,7 @@ final class RocksView {
     }
   }
 
-  LeaseState leaseState(String name) {
+  public LeaseState leaseState(String name) {
     BinaryWriter key = new BinaryWriter(64);
     LeaseRows.writeKey(name, key);
     byte[] value = database.get(ColumnFamily.LEASES, options, key.toBytes());
@@ -405,7 +405,7 @@ final class RocksView {
   }
 
   /** Visits the lease states with their names, until the visitor returns false. */
-  void scanLeaseStates(BiPredicate<String, LeaseState> visitor) {
+  public void scanLeaseStates(BiPredicate<String, LeaseState> visitor) {
     try (RocksIterator iterator = database.iterator(ColumnFamily.LEASES, options)) {
       boolean wantsMore = true;
       for (iterator.seekToFirst(); wantsMore && iterator.isValid(); iterator.next()) {
@@ -424,7 +424,7 @@ final class RocksView {
     }
   }
 
-  void scanBound(String name, Consumer<Key> visitor) {
+  public void scanBound(String name, Consumer<Key> visitor) {
     Bytes prefix = LeaseRows.bindings(name);
     try (Slice end = new Slice(prefix.prefixEnd().orElseThrow().unsafeArray());
         ReadOptions bounded = new ReadOptions(options).setIterateUpperBound(end);

@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.storage;
+package dev.stele.server.storage.scan;
 
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fingerprint.Xxh64;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
+import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.codec.RowCodec.ChangeCodec;
 import dev.stele.server.storage.rocks.ColumnFamily;
 import dev.stele.server.storage.rocks.RocksDatabase;
 import dev.stele.server.storage.rocks.Throttle;
 import java.nio.ByteBuffer;
 import java.util.Optional;
+import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ReadOptions;
+import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 import org.rocksdb.Slice;
+import org.rocksdb.WriteBatch;
 
 /**
  * A sample of each key's changes, so that a read of a past revision need not walk back through all
@@ -25,11 +29,11 @@ import org.rocksdb.Slice;
  * format of its own, and may lack the changes that an earlier release wrote. It shares the family
  * {@code bindings}, where no other key starts with that byte.
  */
-final class VersionIndex {
-  static final ColumnFamily FAMILY = ColumnFamily.BINDINGS;
+public final class VersionIndex {
+  public static final ColumnFamily FAMILY = ColumnFamily.BINDINGS;
 
   /** A row for each change would cost a third of the write throughput. */
-  static final int VERSIONS_PER_ROW = 8;
+  public static final int VERSIONS_PER_ROW = 8;
 
   /** Beside a body of this size a row costs nothing, and each step of a walk costs much. */
   private static final int LARGE_BODY_BYTES = 4 << 10;
@@ -43,11 +47,11 @@ final class VersionIndex {
   /** The rows through this revision have been deleted since the store was opened. */
   private long prunedThrough;
 
-  VersionIndex(RocksDatabase database) {
+  public VersionIndex(RocksDatabase database) {
     this.database = database;
   }
 
-  static boolean hasRowFor(Change change) {
+  public static boolean hasRowFor(Change change) {
     if (!(change instanceof Change.Put put) || change.previous().equals(Position.NONE)) {
       return false;
     }
@@ -58,7 +62,7 @@ final class VersionIndex {
             || put.fact().body().length() >= LARGE_BODY_BYTES;
   }
 
-  static void writeKey(Key key, Position at, BinaryWriter out) {
+  public static void writeKey(Key key, Position at, BinaryWriter out) {
     out.putByte(PREFIX);
     out.putLong(Xxh64.hash(key.bytes().unsafeArray(), 0));
     ChangeCodec.writeKey(at, out);
@@ -92,7 +96,7 @@ final class VersionIndex {
    * Deletes the rows of reclaimed history. That reads the whole index, so it waits until they are
    * about a quarter of it. One thread at a time.
    */
-  void prune(long reclaimed, long revision, Throttle pace) throws InterruptedException {
+  public void prune(long reclaimed, long revision, Throttle pace) throws InterruptedException {
     if (reclaimed == prunedThrough || 4 * (reclaimed - prunedThrough) < revision - prunedThrough) {
       return;
     }
@@ -108,11 +112,9 @@ final class VersionIndex {
 
   /** Returns the row at which the next step starts. */
   private Optional<byte[]> pruneStep(byte[] from, long reclaimed) {
-    WriteBatches batch = new WriteBatches();
-    batch.begin();
-    int emptyBytes = batch.sizeBytes();
-    int family = database.id(FAMILY);
-    try (Slice end = new Slice(new byte[] {PREFIX + 1});
+    ColumnFamilyHandle family = database.handle(database.id(FAMILY));
+    try (WriteBatch batch = new WriteBatch();
+        Slice end = new Slice(new byte[] {PREFIX + 1});
         ReadOptions bounded = new ReadOptions().setFillCache(false).setIterateUpperBound(end);
         RocksIterator iterator = database.iterator(FAMILY, bounded)) {
       iterator.seek(from);
@@ -124,10 +126,12 @@ final class VersionIndex {
         iterator.next();
       }
       database.check(FAMILY, iterator);
-      if (batch.sizeBytes() > emptyBytes) {
-        database.write(batch.end());
+      if (batch.count() > 0) {
+        database.write(batch);
       }
       return iterator.isValid() ? Optional.of(iterator.key()) : Optional.empty();
+    } catch (RocksDBException e) {
+      throw new StoreFault("cannot prune the index of versions in " + database.directory(), e);
     }
   }
 }

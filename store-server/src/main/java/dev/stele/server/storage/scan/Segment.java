@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.storage;
+package dev.stele.server.storage.scan;
 
 import dev.stele.server.core.model.BinaryReader;
 import dev.stele.server.core.model.BinaryWriter;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.storage;
+package dev.stele.server.storage.scan;
 
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
-import dev.stele.server.storage.MemTable.ChangeList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -14,7 +13,7 @@ import java.util.function.Predicate;
  * keys and count without reading. Each write-back passes the segments on to the next snapshot.
  * Reads have the same results without them. Thread-safe.
  */
-final class SegmentCache {
+public final class SegmentCache {
   private static final Segment[] NONE = {};
 
   private final long maxBytes;
@@ -24,7 +23,7 @@ final class SegmentCache {
 
   private volatile long heapBytes;
 
-  SegmentCache(long maxBytes) {
+  public SegmentCache(long maxBytes) {
     this(maxBytes, NONE, 0);
   }
 
@@ -39,7 +38,7 @@ final class SegmentCache {
     return segments;
   }
 
-  long heapBytes() {
+  public long heapBytes() {
     return heapBytes;
   }
 
@@ -93,7 +92,7 @@ final class SegmentCache {
   }
 
   /** The cache for the snapshot that also has {@code changes}. */
-  synchronized SegmentCache after(ChangeList changes) {
+  public synchronized SegmentCache after(List<Change> changes) {
     Segment[] old = segments;
     Segment[] all = old;
     long bytes = heapBytes;
@@ -117,7 +116,7 @@ final class SegmentCache {
    * Joins the ranges that have nothing but tombstones through {@code revision}, which no read needs
    * any more. Otherwise a queue would leave segments behind for as long as it runs.
    */
-  synchronized void reclaimed(long revision) {
+  public synchronized void reclaimed(long revision) {
     segments =
         join(
             segments,

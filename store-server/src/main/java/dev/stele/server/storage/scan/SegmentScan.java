@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.storage;
+package dev.stele.server.storage.scan;
 
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
@@ -16,9 +16,9 @@ import java.util.function.Predicate;
  *
  * @param <T> a row or its head
  */
-final class SegmentScan<T> {
+public final class SegmentScan<T> {
   /** The most facts in a new segment. A count reads up to this many rows at each of its ends. */
-  static final int SEGMENT_FACTS = 128;
+  public static final int SEGMENT_FACTS = 128;
 
   /** The most rows in a new segment. A create or delete makes the next scan read them again. */
   static final int SEGMENT_ROWS = 4096;
@@ -39,7 +39,7 @@ final class SegmentScan<T> {
   private static final Bytes END = Bytes.wrap(new byte[] {(byte) 0xff});
 
   /** The facts or the heads of one snapshot. */
-  interface Table<T> {
+  public interface Table<T> {
     void scan(KeyRange range, Predicate<T> visitor);
 
     Optional<T> get(Key key);
@@ -69,7 +69,7 @@ final class SegmentScan<T> {
    * @param revision tombstones through this revision may be left out
    * @param counts whether facts through that revision may be left out too, and counted instead
    */
-  SegmentScan(
+  public SegmentScan(
       Table<T> table, SegmentCache cache, long revision, boolean counts, Predicate<T> visitor) {
     this.table = table;
     this.cache = cache;
@@ -79,7 +79,7 @@ final class SegmentScan<T> {
   }
 
   /** Returns the number of facts that it counted instead of visiting them. */
-  long run(KeyRange range) {
+  public long run(KeyRange range) {
     try {
       walk(range.from(), range.to().orElse(END));
     } finally {
