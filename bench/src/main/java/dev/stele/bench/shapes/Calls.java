@@ -38,6 +38,10 @@ final class Calls {
   private static final int LISTED = 10_000;
   private static final int PAGE = 500;
   private static final ByteString OBJECT = ByteString.copyFromUtf8("o".repeat(1_024));
+
+  /** Short, so that leases whose grant timed out do not use up the cluster's limit. */
+  private static final Duration TTL = Duration.ofMinutes(2);
+
   private static final AtomicLong USES = new AtomicLong();
 
   private final Operation operation;
@@ -103,7 +107,7 @@ final class Calls {
   }
 
   private CompletableFuture<Lease> grantOne() {
-    return protocol.grant("shapes-" + USES.incrementAndGet());
+    return protocol.grant("shapes-" + USES.incrementAndGet(), TTL);
   }
 
   private Lease lease(int item) {

@@ -4,6 +4,7 @@ package dev.stele.bench.shapes;
 import com.google.protobuf.ByteString;
 import dev.stele.bench.shapes.Shape.Store;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -119,7 +120,8 @@ final class Dataset {
     switch (kind()) {
       case DELETED -> putAndDelete(setup, etcd, "u", scaled(BATCH / 10));
       case HISTORY -> setup.each(scaled(VERSIONS) / divisor, 256, version -> touch(etcd));
-      case LEASES -> setup.each(LEASES / divisor, 256, number -> etcd.grant(""));
+      case LEASES ->
+          setup.each(LEASES / divisor, 256, number -> etcd.grant("", Duration.ofHours(1)));
       default -> {}
     }
   }

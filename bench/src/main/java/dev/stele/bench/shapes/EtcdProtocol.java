@@ -147,10 +147,10 @@ final class EtcdProtocol implements Protocol {
   }
 
   @Override
-  public CompletableFuture<Lease> grant(String name) {
+  public CompletableFuture<Lease> grant(String name, Duration ttl) {
     return call(
             LeaseGrpc.getLeaseGrantMethod(),
-            LeaseGrantRequest.newBuilder().setTTL(LEASE_SECONDS).build())
+            LeaseGrantRequest.newBuilder().setTTL(ttl.toSeconds()).build())
         .thenApply(granted -> new Lease(name, granted.getID()));
   }
 

@@ -166,10 +166,8 @@ final class NativeProtocol implements Protocol {
   }
 
   @Override
-  public CompletableFuture<Lease> grant(String name) {
-    return acquire(
-        AcquireLeaseRequest.newBuilder().setName(name).setHolder(name),
-        Duration.ofSeconds(LEASE_SECONDS));
+  public CompletableFuture<Lease> grant(String name, Duration ttl) {
+    return acquire(AcquireLeaseRequest.newBuilder().setName(name).setHolder(name), ttl);
   }
 
   private CompletableFuture<Lease> acquire(AcquireLeaseRequest.Builder request, Duration ttl) {

@@ -20,8 +20,6 @@ import org.jspecify.annotations.Nullable;
  * ends within a timeout. Thread-safe and non-blocking.
  */
 interface Protocol {
-  int LEASE_SECONDS = 3_600;
-
   /** What a range read returns. */
   enum Content {
     VALUES,
@@ -59,7 +57,7 @@ interface Protocol {
 
   CompletableFuture<?> compact(long revision);
 
-  CompletableFuture<Lease> grant(String name);
+  CompletableFuture<Lease> grant(String name, Duration ttl);
 
   CompletableFuture<?> renew(Lease lease);
 
