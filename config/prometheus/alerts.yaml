@@ -113,6 +113,16 @@ groups:
           description: Its state differs from the majority's, or is damaged on disk. The node serves no requests and must be replaced. Losing another node may cost the cluster its quorum.
           runbook: docs/operations/corruption.md#a-node-is-corrupt
 
+      - alert: SteleStalled
+        expr: stele_alarm{alarm="STALLED"} == 1
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: The disk or the apply thread of node {{ $labels.node }} hangs
+          description: The node is not ready, and gives up leadership if it can. Losing another node may cost the cluster its quorum.
+          runbook: docs/operations/troubleshoot.md#stalled-node
+
       - alert: SteleDisputed
         expr: max(stele_alarm{alarm="DISPUTED"}) == 1
         labels:

@@ -27,6 +27,7 @@ tests:
       - {series: 'stele_rejected_total{node="n0", reason="NO_QUORUM"}', values: 5x20}
       - {series: 'stele_alarm{node="n0", alarm="CORRUPT"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="DISPUTED"}', values: 0x20}
+      - {series: 'stele_alarm{node="n0", alarm="STALLED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 0x20}
@@ -76,6 +77,7 @@ tests:
       - {series: 'stele_rejected_total{node="n0", reason="NO_QUORUM"}', values: 0+1x20}
       - {series: 'stele_alarm{node="n0", alarm="CORRUPT"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="DISPUTED"}', values: 1x20}
+      - {series: 'stele_alarm{node="n0", alarm="STALLED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 1x20}
@@ -111,6 +113,7 @@ tests:
           - {labels: '{alertname="SteleNoQuorum"}', value: 1}
           - {labels: '{alertname="SteleCorrupt"}', value: 1}
           - {labels: '{alertname="SteleDisputed"}', value: 1}
+          - {labels: '{alertname="SteleStalled"}', value: 1}
           - {labels: '{alertname="SteleScrubFails"}', value: 1}
           - {labels: '{alertname="SteleStoreFilling"}', value: 1}
           - {labels: '{alertname="SteleKindFilling"}', value: 1}

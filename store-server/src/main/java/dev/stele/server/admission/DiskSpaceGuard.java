@@ -31,7 +31,6 @@ public final class DiskSpaceGuard {
   private final Ticker ticker;
   private final Map<String, Report> reports = new ConcurrentHashMap<>();
   private volatile Optional<String> obstacle = Optional.empty();
-  private volatile List<String> heirs = List.of();
 
   /**
    * @param alarms this node's own
@@ -60,15 +59,6 @@ public final class DiskSpaceGuard {
             .map(id -> new Voter(id, disk(reports.get(id))))
             .toList();
     obstacle = QuorumSpace.obstacle(new Voter(selfId, Disk.FINE), others);
-    heirs = QuorumSpace.heirs(others);
-  }
-
-  /**
-   * The candidates to take over leadership. Empty unless this node is low on disk space and another
-   * leader would help.
-   */
-  public List<String> heirs() {
-    return alarms.isRaised(Alarm.DISK_LOW) ? heirs : List.of();
   }
 
   /** A node that has never reported counts as a voter. */
@@ -156,22 +146,6 @@ public final class DiskSpaceGuard {
               String.join(" and of ", low),
               fine,
               1 + others.size()));
-    }
-
-    /**
-     * The candidates to replace a leader that is low on disk space: the nodes with free space, if
-     * they form a quorum. Otherwise every disk in the cluster would use up its reserve in turn.
-     *
-     * @param others the other voters
-     */
-    static List<String> heirs(List<Voter> others) {
-      return countFine(others) < majority(others)
-          ? List.of()
-          : others.stream()
-              .filter(voter -> voter.disk() == Disk.FINE)
-              .map(Voter::id)
-              .sorted()
-              .toList();
     }
 
     private static long countFine(List<Voter> voters) {

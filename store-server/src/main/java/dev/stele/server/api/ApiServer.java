@@ -4,7 +4,7 @@ package dev.stele.server.api;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
 import dev.stele.server.memory.MemoryBudget;
-import dev.stele.server.peer.PeerDisks;
+import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.request.Readiness;
@@ -126,7 +126,7 @@ public final class ApiServer implements AutoCloseable {
     every(DIAGNOSTICS_EVERY, services.diagnostics::tick);
     every(DIAGNOSTICS_EVERY, services.relays::retainLog);
     every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep);
-    timers.add(new PeerDisks(context, services.statuses, requests.disks()).start(loops.timer()));
+    timers.add(new PeerMonitor(context, services.statuses, requests.disks()).start(loops.timer()));
   }
 
   private void every(Duration delay, Runnable task) {

@@ -328,7 +328,7 @@ final class NodeStarter {
             listeners,
             new CopyTarget(storage.store().intake(), copied),
             options.network());
-    consensus.membership().reportTo(storage.alarms());
+    consensus.reportTo(storage.alarms());
     return consensus;
   }
 

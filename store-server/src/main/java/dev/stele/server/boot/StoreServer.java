@@ -16,6 +16,7 @@ import dev.stele.server.core.model.KindNames;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Network;
@@ -266,7 +267,17 @@ public final class StoreServer implements AutoCloseable {
 
   /** This node's view of the leadership. */
   public Leadership leadership() {
-    return node::standing;
+    return new Leadership() {
+      @Override
+      public Standing standing() {
+        return node.standing();
+      }
+
+      @Override
+      public Health health() {
+        return node.last().consensus().leadership().health();
+      }
+    };
   }
 
   /** The cluster's membership, and operations that change it. */

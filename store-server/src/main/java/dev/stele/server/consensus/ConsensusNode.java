@@ -23,6 +23,7 @@ import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.consensus.readindex.TermQuestions;
 import dev.stele.server.consensus.readindex.TermQuestions.TermAnswer;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.port.Alarms;
 import dev.stele.server.port.ChangeListener;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.CommandLog;
@@ -80,6 +81,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   private final CheckpointDownloader downloader;
   private final ScheduledExecutorService tending;
   private final ExecutorService releases;
+  private final HealthMonitor health;
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile BooleanSupplier overloaded = () -> false;
 
@@ -140,6 +142,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
         new MembershipManager(
             settings, identity, raft, channels, ticker, this.faults, copies.whole());
     this.downloader = downloader(identity, settings.tls(), groupId, copies, ticker, meters);
+    this.health = new HealthMonitor(settings.selfId(), raft, this::copying, this.faults);
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);
   }
 
@@ -283,8 +286,15 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     channels.follow(raft.cluster());
     proposer.start();
     metrics.bind();
+    health.start();
     ScheduledFuture<?> unused =
         tending.scheduleWithFixedDelay(this::tend, TEND_MILLIS, TEND_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  /** Sets where this node's consensus layer raises its alarms. */
+  public void reportTo(Alarms alarms) {
+    membership.reportTo(alarms);
+    health.reportTo(alarms);
   }
 
   /** The cluster tolerates longer pauses of this node while {@code condition} holds. */
@@ -447,6 +457,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
       return;
     }
     tending.shutdownNow();
+    health.close();
     downloader.close();
     metrics.unbind();
     membership.close();

@@ -152,6 +152,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
     alarms = nodeAlarms;
   }
 
+  @Override
+  public void resign(String successor) {
+    raft.resign(successor);
+  }
+
   /** The nodes of the cluster. */
   public Nodes roster() {
     return cluster;

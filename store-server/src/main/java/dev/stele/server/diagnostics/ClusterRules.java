@@ -114,7 +114,8 @@ final class ClusterRules {
     for (Inspection node : nodes) {
       boolean explained =
           node.status().getAlarmsList().stream()
-              .anyMatch(alarm -> List.of("CORRUPT", "DISPUTED").contains(alarm.getName()));
+              .anyMatch(
+                  alarm -> List.of("CORRUPT", "DISPUTED", "STALLED").contains(alarm.getName()));
       if (EXPIRED.matcher(node.status().getDetail()).find()) {
         found.at(node, Problem.CERTIFICATE_EXPIRED, node.status().getDetail());
       } else if (!node.status().getHealthy() && !explained) {

@@ -11,6 +11,7 @@ import dev.stele.server.transport.http.RequestHead;
 import dev.stele.server.transport.http.Route;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +36,10 @@ public final class EtcdHealthPage implements Route.Resource {
     }
     if (head.query().getOrDefault("serializable", List.of()).contains("true")) {
       return CompletableFuture.completedFuture(health(""));
+    }
+    Optional<String> problem = context.leadership().health().problem();
+    if (problem.isPresent()) {
+      return CompletableFuture.completedFuture(health(problem.get()));
     }
     if (probe == null || probe.isDone()) {
       probe =

@@ -56,6 +56,7 @@ final class NodeRules {
         case "CORRUPT",
             "DISPUTED",
             "DISK_LOW",
+            "STALLED",
             "CERTIFICATE",
             "SECRET",
             "MEMBERSHIP",

@@ -26,6 +26,11 @@ enum Problem {
       "The certificate has expired on %s",
       "Renew it with 'stele cert node', or check the clocks. The node reloads it without a restart.",
       "troubleshoot.md#certificate-expiry"),
+  STALLED(
+      CRITICAL,
+      "The disk or the apply thread hangs on %s",
+      "Check the node's volume and the kernel log. The node recovers by itself once its disk responds.",
+      "troubleshoot.md#stalled-node"),
   NO_LEADER(
       CRITICAL,
       "No responding node has a leader",

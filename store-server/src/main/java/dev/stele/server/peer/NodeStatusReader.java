@@ -174,7 +174,14 @@ public final class NodeStatusReader implements PeerStateHashes {
             (alarm, why) ->
                 status.addAlarms(NodeAlarm.newBuilder().setName(alarm.name()).setDetail(why)));
     context.node(context.selfId()).ifPresent(self -> addresses(self, status));
-    return NodeResponse.newBuilder()
+    NodeResponse.Builder response = NodeResponse.newBuilder();
+    context
+        .leadership()
+        .health()
+        .syncs()
+        .ifPresent(own -> response.setSyncMillis(own.medianMillis()));
+    return response
+        .setLeaderPriority(context.membership().leaderPriority())
         .setStatus(status)
         .setCommitIndex(Math.max(0, standing.commitIndex()))
         .build();

@@ -33,5 +33,7 @@ public enum Alarm {
   ANONYMOUS_ACCESS,
 
   /** At a relay: it is cut off from the cluster, refused by it, or lagging. */
-  UPSTREAM
+  UPSTREAM,
+  /** A write to the Raft log hangs, or the node has stopped applying committed entries. */
+  STALLED
 }

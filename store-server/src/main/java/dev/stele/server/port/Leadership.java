@@ -20,6 +20,11 @@ public interface Leadership {
     return standing().term();
   }
 
+  /** Whether this node makes progress. Never blocks; any thread. */
+  default Health health() {
+    return Health.WELL;
+  }
+
   /** This node's role in the cluster. */
   enum Role {
     LEADER,
@@ -100,9 +105,9 @@ public interface Leadership {
   @FunctionalInterface
   interface Candidacy {
     /**
-     * Stops this node from standing for election until it restarts. It still votes and keeps the
-     * log. If it is the leader, it hands leadership over. That takes some seconds at most and may
-     * fail, so call this again while the node leads.
+     * Stops this node from standing for election until it restarts, unless the other nodes elect no
+     * leader. It still votes and keeps the log. If it is the leader, it hands leadership over. That
+     * takes some seconds at most and may fail, so call this again while the node leads.
      */
     void renounce() throws InterruptedException;
   }

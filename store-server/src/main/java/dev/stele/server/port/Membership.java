@@ -22,6 +22,18 @@ public interface Membership {
    */
   CompletableFuture<Outcome> change(Change change, long deadlineNanos);
 
+  /**
+   * Gives up leadership, because this node is stalled or its disk is slow. Unlike a {@link
+   * Transfer} this needs nothing from the disk, and does not wait for other changes. Does not
+   * block.
+   */
+  default void resign(String successor) {}
+
+  /** How much the operator prefers this node as the leader; 0 is the lowest priority. */
+  default int leaderPriority() {
+    return 0;
+  }
+
   /** The cluster's nodes, as this node knows them. */
   Members members();
 

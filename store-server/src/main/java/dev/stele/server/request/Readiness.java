@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * Reports whether this node is ready to serve. After a start, it is ready once it has applied
  * everything that was acknowledged before. It then stays ready while it hears from a leader and
  * applies committed entries within a second. The lag is measured in time, not entries, because an
- * entry has from one to hundreds of commands. A node whose state may be wrong is not ready.
+ * entry has from one to hundreds of commands. A node whose state may be wrong, or whose {@link
+ * dev.stele.server.port.Health} has a problem, is not ready.
  *
  * <p>Thread-safe; never blocks.
  */
@@ -70,6 +71,10 @@ public final class Readiness {
   }
 
   private Optional<String> nodeObstacle() {
+    Optional<String> problem = context.leadership().health().problem();
+    if (problem.isPresent()) {
+      return problem;
+    }
     Leadership.Standing standing = context.leadership().standing();
     if (standing.leader().isEmpty()) {
       return Optional.of("no leader is known");

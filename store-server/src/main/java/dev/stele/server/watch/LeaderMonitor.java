@@ -7,7 +7,8 @@ import java.time.Duration;
 
 /**
  * Tracks whether this node has contact with a leader. Watches survive an election, but not a longer
- * loss of contact. One thread updates it; any thread may read it.
+ * loss of contact. A node that makes no progress counts as having none, because it receives no
+ * changes either. One thread updates it; any thread may read it.
  */
 final class LeaderMonitor {
   /** How long a leader may be silent before it counts as missing. */
@@ -43,7 +44,9 @@ final class LeaderMonitor {
     return known || isHeard(leadership.standing());
   }
 
-  private static boolean isHeard(Leadership.Standing standing) {
-    return standing.leader().isPresent() && standing.contactAgeMillis() <= PATIENCE.toMillis();
+  private boolean isHeard(Leadership.Standing standing) {
+    return leadership.health().problem().isEmpty()
+        && standing.leader().isPresent()
+        && standing.contactAgeMillis() <= PATIENCE.toMillis();
   }
 }

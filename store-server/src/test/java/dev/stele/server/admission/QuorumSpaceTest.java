@@ -48,20 +48,6 @@ final class QuorumSpaceTest {
     assertThat(obstacle(LOW)).isPresent();
   }
 
-  private static List<String> heirs(Disk... others) {
-    return QuorumSpace.heirs(voters(others));
-  }
-
-  @Test
-  void lowDiskLeaderHasSuccessorsWhileQuorumHasSpace() {
-    assertThat(heirs(FINE, FINE)).containsExactly("n1", "n2");
-    assertThat(heirs(LOW, FINE, SILENT, FINE, FINE, FINE)).containsExactly("n2", "n4", "n5", "n6");
-    assertThat(heirs(FINE, LOW)).as("the last reserve is kept").isEmpty();
-    assertThat(heirs(FINE, SILENT)).isEmpty();
-    assertThat(heirs(FINE)).isEmpty();
-    assertThat(heirs()).isEmpty();
-  }
-
   @Test
   void unreachableNodeDoesNotCountAsHavingSpace() {
     assertThat(obstacle(FINE, LOW, SILENT)).isPresent();

@@ -3,6 +3,7 @@ package dev.stele.server.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -11,7 +12,21 @@ import org.junit.jupiter.api.Test;
 final class LeaderMonitorTest {
   private final AtomicLong nanos = new AtomicLong();
   private Leadership.Standing standing = hearing(0);
-  private final LeaderMonitor sight = new LeaderMonitor(() -> standing, nanos::get);
+  private Health health = Health.WELL;
+  private final LeaderMonitor sight =
+      new LeaderMonitor(
+          new Leadership() {
+            @Override
+            public Standing standing() {
+              return standing;
+            }
+
+            @Override
+            public Health health() {
+              return health;
+            }
+          },
+          nanos::get);
 
   private static Leadership.Standing hearing(long ageMillis) {
     return new Leadership.Standing(
@@ -47,5 +62,15 @@ final class LeaderMonitorTest {
     assertThat(sight.isKnown()).isTrue();
     standing = hearing(LeaderMonitor.PATIENCE.toMillis() + 1);
     assertThat(sight.isKnown()).isFalse();
+  }
+
+  @Test
+  void aNodeWithoutProgressCountsAsLeaderlessDespiteHeartbeats() {
+    sight.look();
+    health = new Health(Optional.of("is behind"), false, Optional.empty());
+    pass(LeaderMonitor.PATIENCE.toMillis() + 1);
+    assertThat(sight.isKnown()).isFalse();
+    health = Health.WELL;
+    assertThat(sight.isKnown()).isTrue();
   }
 }

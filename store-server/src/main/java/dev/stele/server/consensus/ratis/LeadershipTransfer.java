@@ -92,6 +92,11 @@ final class LeadershipTransfer {
    */
   void orStepDown(Duration timeout) throws InterruptedException {
     run(timeout);
+    stepDown();
+  }
+
+  /** Stops leading if another voter responds, and leaves the choice to the next election. */
+  void stepDown() throws InterruptedException {
     if (division.getInfo().isLeader() && !successors().isEmpty()) {
       boolean unused = transfer(null, attemptTimeout.toMillis());
     }
@@ -138,6 +143,10 @@ final class LeadershipTransfer {
   }
 
   private void notHandedOver(@Nullable RaftPeerId successor, Exception why) {
+    if (!division.getInfo().isLeader()) {
+      // The election has begun. A node whose disk hangs never learns of its result.
+      return;
+    }
     LOG.atWarn()
         .addKeyValue("node", division.getId())
         .addKeyValue("successor", successor)

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.readindex.RaftView;
+import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Ticker;
+import java.io.IOException;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.Set;
@@ -35,12 +38,14 @@ final class RaftStatus implements RaftView, Leadership {
 
   private final RaftServer.Division division;
   private final StateAge age;
+  private final HealthRule health;
   private final Ticker ticker;
   private volatile boolean started;
   private volatile Contact contact = new Contact(false, 0, 0);
   private volatile KnownVoters known = new KnownVoters(null, new Voters(Set.of(), Set.of()));
 
-  RaftStatus(RaftServer.Division division, StateAge age, Ticker ticker) {
+  RaftStatus(RaftServer.Division division, StateAge age, HealthRule health, Ticker ticker) {
+    this.health = health;
     this.division = division;
     this.age = age;
     this.ticker = ticker;
@@ -100,6 +105,28 @@ final class RaftStatus implements RaftView, Leadership {
         contactAgeMillis(role),
         committedIndex(),
         ready ? 0 : age.millis(ticker.nanos()));
+  }
+
+  @Override
+  public Health health() {
+    return health.health();
+  }
+
+  @Override
+  public Optional<String> problem() {
+    return health().problem();
+  }
+
+  /** Whether this node leads, and enough other voters for a quorum have synced more than it. */
+  boolean isOvertaken() throws IOException {
+    Set<String> voters = voters().current();
+    long synced = division.getRaftLog().getFlushIndex();
+    long ahead =
+        RatisInternals.get().followers(division).stream()
+            .filter(peer -> voters.contains(peer.getId().toString()))
+            .filter(peer -> peer.getMatchIndex() > synced)
+            .count();
+    return 2 * ahead > voters.size();
   }
 
   @Override

@@ -23,8 +23,9 @@ import org.apache.ratis.util.TimeDuration;
 
 /**
  * Receives Ratis's internal metrics. Ratis loads this class as a service. Log sync latencies become
- * the node's {@code stele.fsync}, and everything else is dropped. Ratis's own implementation
- * samples about a hundred timers, has no histograms, and slows down every entry.
+ * the node's {@code stele.fsync}, the log's tasks go to {@link LogActivity}, and everything else is
+ * dropped. Ratis's own implementation samples about a hundred timers, has no histograms, and slows
+ * down every entry.
  *
  * <p>Ratis uses one instance per JVM; nodes are distinguished by member and group.
  */
@@ -32,26 +33,32 @@ public final class RatisMetrics extends MetricRegistries {
   /** The name used by {@code SegmentedRaftLogMetrics}. It times only the fsync of the log file. */
   private static final String SYNC_TIME = "syncTime";
 
-  private static final Map<String, List<Timer>> SYNCS = new ConcurrentHashMap<>();
+  /** The suffix of the timers around each task of the log's thread. */
+  private static final String TASK_TIME = "ExecutionTime";
+
+  private static final Map<String, Bound> MEMBERS = new ConcurrentHashMap<>();
   private static final Timekeeper.Context NOTHING = () -> 0;
 
   private final Map<MetricRegistryInfo, RatisMetricRegistry> registries = new ConcurrentHashMap<>();
 
-  /** Shows the syncs of {@code member}'s log in {@code meters} from now on. */
-  static Timer bind(String member, MeterRegistry meters) {
+  private record Bound(List<Timer> syncs, LogActivity activity) {}
+
+  /**
+   * From now on, reports the work on {@code member}'s log to {@code meters} and {@code activity}.
+   */
+  static void bind(String member, MeterRegistry meters, LogActivity activity) {
     Timer timer =
         Timer.builder("stele.fsync").description("Latency of Raft log fsyncs").register(meters);
     Timer etcd =
         Timer.builder("etcd.disk.wal.fsync.duration")
             .description("Latency of Raft log fsyncs")
             .register(meters);
-    SYNCS.put(member, List.of(timer, etcd));
-    return timer;
+    MEMBERS.put(member, new Bound(List.of(timer, etcd), activity));
   }
 
   /** Undoes {@link #bind}, unless another node with this name has been bound since. */
-  static void unbind(String member, Timer timer) {
-    SYNCS.computeIfPresent(member, (any, timers) -> timers.get(0) == timer ? null : timers);
+  static void unbind(String member, LogActivity activity) {
+    MEMBERS.computeIfPresent(member, (any, bound) -> bound.activity() == activity ? null : bound);
   }
 
   @Override
@@ -98,18 +105,34 @@ public final class RatisMetrics extends MetricRegistries {
   private record Registry(MetricRegistryInfo info) implements RatisMetricRegistry {
     @Override
     public Timekeeper timer(String name) {
-      if (!name.equals(SYNC_TIME)) {
+      Bound bound = MEMBERS.get(info.getPrefix());
+      if (bound != null && name.endsWith(TASK_TIME)) {
+        return tasks(bound.activity());
+      }
+      if (bound == null || !name.equals(SYNC_TIME)) {
         return () -> NOTHING;
       }
-      String member = info.getPrefix();
       return () -> {
         long beganNanos = Ticker.SYSTEM.nanos();
-        return () -> synced(member, Ticker.SYSTEM.nanos() - beganNanos);
+        return () -> synced(bound, Ticker.SYSTEM.nanos() - beganNanos);
       };
     }
 
-    private static long synced(String member, long nanos) {
-      for (Timer timer : SYNCS.getOrDefault(member, List.of())) {
+    private static Timekeeper tasks(LogActivity activity) {
+      Timekeeper.Context end =
+          () -> {
+            activity.ended();
+            return 0;
+          };
+      return () -> {
+        activity.began();
+        return end;
+      };
+    }
+
+    private static long synced(Bound bound, long nanos) {
+      bound.activity().synced(nanos);
+      for (Timer timer : bound.syncs()) {
         timer.record(nanos, TimeUnit.NANOSECONDS);
       }
       return nanos;

@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.propose.EntryLog;
 import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
@@ -25,6 +26,7 @@ import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.LogPosition;
@@ -33,7 +35,6 @@ import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.Timer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -48,7 +49,10 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -80,13 +84,17 @@ import org.slf4j.LoggerFactory;
 public final class RatisNode implements EntryLog {
   private static final Logger LOG = LoggerFactory.getLogger(RatisNode.class);
 
+  public static final Duration HEALTH_EVERY = Duration.ofMillis(HealthRule.SAMPLE_MILLIS);
+
   /** How long closing waits for Ratis. */
   private static final long CLOSE_SECONDS = 20;
 
   private final ConsensusSettings settings;
   private final RaftGroupId groupId;
   private final String memberId;
-  private final Timer syncs;
+  private final LogActivity activity = new LogActivity();
+  private final HealthRule health = new HealthRule();
+  private final ExecutorService resigning;
   private final StoreStateMachine stateMachine;
   private final StateStore store;
   private final DeniedNodes denied;
@@ -107,7 +115,6 @@ public final class RatisNode implements EntryLog {
   private final Set<ProposedEntry> inFlight = ConcurrentHashMap.newKeySet();
   private volatile boolean started;
   private volatile boolean closing;
-  private volatile boolean renounced;
 
   /**
    * Prepares Ratis without joining the cluster yet. The caller owns the store, and closes it after
@@ -140,6 +147,7 @@ public final class RatisNode implements EntryLog {
     this.groupId = RaftGroupId.valueOf(UUID.fromString(RaftDirectory.of(settings)));
     this.memberId =
         RaftGroupMemberId.valueOf(RaftPeerId.valueOf(settings.selfId()), groupId).toString();
+    RatisMetrics.bind(memberId, meters, activity);
     VoteSync votes = new VoteSync(hooks.disk(), faults);
     this.holds = new CopyHolds(ticker);
     this.denied = new DeniedNodes(store);
@@ -158,7 +166,7 @@ public final class RatisNode implements EntryLog {
                 groupId.getUuid().toString(),
                 settings.raftListen(),
                 hooks.network(),
-                votes.guard(() -> !renounced),
+                votes.guard(health::mayStand),
                 age::heard,
                 history,
                 new SnapshotInstallHandler(this::division, holds, copyNeeded),
@@ -170,14 +178,14 @@ public final class RatisNode implements EntryLog {
     this.timeouts = ElectionTimeouts.installAt(division, ticker);
     // The server would hand each write over to a thread, and wait for it.
     this.writes = division instanceof RaftClientAsynchronousProtocol direct ? direct : server;
-    this.status = new RaftStatus(division, age, ticker);
+    this.status = new RaftStatus(division, age, health, ticker);
     this.leaders = new LeaderLog(settings.selfId(), status);
     this.cluster =
         new ClusterConfiguration(server, division, client, callIds::incrementAndGet, settings);
     this.purger = new LogPurger(division, settings.laggardLogBytes(), holds);
     this.transfer = transfer(ticker);
     this.feed = feed(after);
-    this.syncs = RatisMetrics.bind(memberId, meters);
+    this.resigning = Executors.newSingleThreadExecutor(WorkerThread.named("stele-resign"));
   }
 
   /**
@@ -378,6 +386,22 @@ public final class RatisNode implements EntryLog {
         && !closing;
   }
 
+  /**
+   * Updates this node's health. One thread calls this every {@link #HEALTH_EVERY}. It waits neither
+   * for the disk nor for a lock of Ratis.
+   */
+  public Health checkHealth(boolean downloading) throws IOException {
+    return health.sample(
+        new HealthRule.Sample(
+            status.standing(),
+            stateMachine.getLastAppliedTermIndex().getIndex(),
+            activity.task(),
+            status.isOvertaken(),
+            activity.syncs(),
+            downloading,
+            timeouts.maxRpcTimeoutMs()));
+  }
+
   /** Purges the log, and notes who leads. One thread calls this a few times a second. */
   public void tend() {
     if (!started || closing || closedItself()) {
@@ -385,6 +409,9 @@ public final class RatisNode implements EntryLog {
     }
     denied.refresh();
     status.sampleContact();
+    if (status.leaderReady()) {
+      timeouts.elected();
+    }
     leaders.look();
     purger.purge(store.durable());
   }
@@ -455,9 +482,33 @@ public final class RatisNode implements EntryLog {
     }
   }
 
+  /** See {@link dev.stele.server.port.Membership#resign}. */
+  public void resign(String successor) {
+    try {
+      resigning.execute(() -> giveWay(RaftPeerId.valueOf(successor)));
+    } catch (RejectedExecutionException e) {
+      if (!closing) {
+        throw e;
+      }
+    }
+  }
+
+  private void giveWay(RaftPeerId successor) {
+    if (!health.health().stalled()) {
+      health.gaveWayAsSlow();
+    }
+    try {
+      if (!transfer.to(successor, settings.electionTimeoutMax().multipliedBy(2))) {
+        transfer.stepDown();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
   /** See {@link dev.stele.server.port.Leadership.Candidacy#renounce}. */
   public void renounce() throws InterruptedException {
-    renounced = true;
+    health.renounce();
     if (started && !closing) {
       transfer.orStepDown(settings.handoverTimeout());
     }
@@ -469,9 +520,10 @@ public final class RatisNode implements EntryLog {
    */
   public void close() {
     closing = true;
+    resigning.shutdownNow();
     TransportType.retire(server);
     closeServer();
-    RatisMetrics.unbind(memberId, syncs);
+    RatisMetrics.unbind(memberId, activity);
     for (ProposedEntry batch : inFlight) {
       batch.failed("this node is stopping");
     }

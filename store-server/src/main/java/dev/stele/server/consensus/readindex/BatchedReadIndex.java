@@ -141,7 +141,9 @@ public final class BatchedReadIndex implements ReadIndex {
 
   private void answered(RequestCoalescer<Admission>.Batch batch, IndexAnswer answer) {
     if (answer instanceof ConfirmedIndex confirmed) {
-      applied.awaitIndex(confirmed.index(), batch.answered());
+      if (confirmed.index() <= applied.position().index() || !deniedAsUnwell(batch)) {
+        applied.awaitIndex(confirmed.index(), batch.answered());
+      }
     } else if (batch.isOpen()) {
       failed(batch, ((NotConfirmed) answer).message());
     }
@@ -151,9 +153,17 @@ public final class BatchedReadIndex implements ReadIndex {
     lastFailure = why;
     if (leaving) {
       batch.answered(new Denied(Reason.NO_QUORUM, "this node is stopping: " + why));
-    } else {
+    } else if (!deniedAsUnwell(batch)) {
       batch.failed();
     }
+  }
+
+  /** Reads do not wait at a node that makes no progress, so that their clients try another. */
+  private boolean deniedAsUnwell(RequestCoalescer<Admission>.Batch batch) {
+    Optional<String> problem = raft.problem();
+    problem.ifPresent(
+        why -> batch.answered(new Denied(Reason.NO_QUORUM, "node " + memberId + ": " + why)));
+    return problem.isPresent();
   }
 
   private boolean sweep(long nowNanos) {

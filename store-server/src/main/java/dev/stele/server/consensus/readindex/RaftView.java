@@ -23,6 +23,11 @@ public interface RaftView {
   /** Id of the node that leads, as far as this node knows. */
   Optional<String> leader();
 
+  /** Why this node makes no progress; empty if it does. */
+  default Optional<String> problem() {
+    return Optional.empty();
+  }
+
   /**
    * The ids of the voters.
    *

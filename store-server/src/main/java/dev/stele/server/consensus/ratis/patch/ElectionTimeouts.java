@@ -3,6 +3,8 @@ package dev.stele.server.consensus.ratis.patch;
 
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServer.Division;
@@ -11,12 +13,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lengthens the election timeouts while this node or its leader is overloaded. Such a node pauses
- * for garbage collection, and an election would only move the load to the next one. Thread-safe.
+ * Lengthens the election timeouts in two situations. Thread-safe.
+ *
+ * <p>While this node or its leader is overloaded, it pauses for garbage collection, and an election
+ * would only move the load to the next node.
+ *
+ * <p>A vote takes four disk syncs and a round trip. If that exceeds the timeout, every round fails.
+ * So the timeouts double with each failed round, until there is a leader.
  */
 public final class ElectionTimeouts implements DivisionProperties {
   /** How long the minimum stays long after an overload. */
   static final Duration HOLD = Duration.ofSeconds(10);
+
+  /** Without another round, the backoff ends after this time. */
+  static final Duration BACKOFF_HOLD = Duration.ofMinutes(1);
+
+  static final int MAX_FACTOR = 32;
+
+  /** Pre-votes need no disk, and they also time out at a node that is merely cut off. */
+  static final int MAX_PRE_VOTE_FACTOR = 4;
 
   private static final TimeDuration LONG_MIN = TimeDuration.ONE_SECOND;
   private static final TimeDuration LONG_MAX = LONG_MIN.multiply(2);
@@ -27,6 +42,18 @@ public final class ElectionTimeouts implements DivisionProperties {
   private final Ticker ticker;
   private volatile long ownUntilNanos;
   private volatile long leaderUntilNanos;
+  private volatile Backoff backoff = Backoff.NONE;
+
+  /** Ratis reads the minimum and then the maximum, and fails if the latter is smaller. */
+  @SuppressWarnings("ThreadLocalUsage") // One JVM can run several nodes. The maximum removes it.
+  private final ThreadLocal<TimeDuration> backedOffMin = new ThreadLocal<>();
+
+  /**
+   * @param term of the latest round; 0 if there was none since the last leader
+   */
+  private record Backoff(long term, int factor, long untilNanos) {
+    static final Backoff NONE = new Backoff(0, 1, 0);
+  }
 
   ElectionTimeouts(DivisionProperties configured, Ticker ticker) {
     this.configured = configured;
@@ -60,11 +87,53 @@ public final class ElectionTimeouts implements DivisionProperties {
         : append;
   }
 
-  /** Follows the mark of {@link #sending}. */
+  /** The timeouts of {@code division}, unless it has Ratis's own. */
+  public static Optional<ElectionTimeouts> of(Division division) {
+    return division.properties() instanceof ElectionTimeouts own
+        ? Optional.of(own)
+        : Optional.empty();
+  }
+
+  /** This node asks for votes in {@code term}, or is asked. Any earlier round has failed. */
+  public synchronized void round(long term) {
+    Backoff last = backoff();
+    if (term > last.term()) {
+      int factor = last.term() == 0 ? last.factor() : Math.min(2 * last.factor(), MAX_FACTOR);
+      backoff = new Backoff(term, factor, ticker.nanos() + BACKOFF_HOLD.toNanos());
+    }
+  }
+
+  /** A request for a pre-vote was given up after {@code nanos}, without a response. */
+  public synchronized void preVoteUnanswered(long nanos) {
+    Backoff last = backoff();
+    // A shorter wait ended because the other nodes had decided the round.
+    long minNanos = configured.minRpcTimeout().toLong(TimeUnit.NANOSECONDS) * last.factor();
+    if (nanos >= minNanos && last.factor() < MAX_PRE_VOTE_FACTOR) {
+      backoff =
+          new Backoff(last.term(), 2 * last.factor(), ticker.nanos() + BACKOFF_HOLD.toNanos());
+    }
+  }
+
+  /** There is a leader. */
+  public void elected() {
+    backoff = Backoff.NONE;
+  }
+
+  private Backoff backoff() {
+    Backoff last = backoff;
+    return last.untilNanos() != 0 && isAhead(last.untilNanos()) ? last : Backoff.NONE;
+  }
+
+  /** Follows the mark of {@link #sending}, and ends the backoff if a current leader sent it. */
   public static void received(Division at, AppendEntriesRequestProto append) {
-    if (append.getServerRequest().getTimeoutMs() != 0
-        && at.properties() instanceof ElectionTimeouts own) {
+    if (!(at.properties() instanceof ElectionTimeouts own)) {
+      return;
+    }
+    if (append.getServerRequest().getTimeoutMs() != 0) {
       own.leaderUntilNanos = own.ticker.nanos() + HOLD.toNanos();
+    }
+    if (own.backoff.untilNanos() != 0 && append.getLeaderTerm() >= at.getInfo().getCurrentTerm()) {
+      own.elected();
     }
   }
 
@@ -80,13 +149,23 @@ public final class ElectionTimeouts implements DivisionProperties {
 
   @Override
   public TimeDuration minRpcTimeout() {
-    return choose(configured.minRpcTimeout(), LONG_MIN, 0);
+    int factor = backoff().factor();
+    if (factor == 1) {
+      return choose(configured.minRpcTimeout(), LONG_MIN, 0);
+    }
+    TimeDuration min = choose(configured.minRpcTimeout().multiply(factor), LONG_MIN, 0);
+    backedOffMin.set(min);
+    return min;
   }
 
   /** Stays long for longer, because Ratis reads it second, and fails if it is below the minimum. */
   @Override
   public TimeDuration maxRpcTimeout() {
-    return choose(configured.maxRpcTimeout(), LONG_MAX, HOLD.toNanos());
+    TimeDuration max =
+        choose(configured.maxRpcTimeout().multiply(backoff().factor()), LONG_MAX, HOLD.toNanos());
+    TimeDuration min = backedOffMin.get();
+    backedOffMin.remove();
+    return min == null ? max : TimeDuration.max(min, max);
   }
 
   @Override

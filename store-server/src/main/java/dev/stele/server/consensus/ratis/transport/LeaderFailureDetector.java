@@ -194,7 +194,9 @@ final class LeaderFailureDetector {
             .toList();
     List<RequestVoteReplyProto> answers =
         transport.soundOut(questions, settings.electionTimeoutMin().toNanos());
+    // A later term means that another node's election is under way, and waits for a slow disk.
     return followed.isMajority(1 + answers.size())
+        && answers.stream().allMatch(answer -> answer.getTerm() <= term)
         && answers.stream()
             .allMatch(answer -> last.compareTo(TermIndex.valueOf(answer.getLastEntry())) >= 0);
   }

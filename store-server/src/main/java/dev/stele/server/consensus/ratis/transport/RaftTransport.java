@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.Handshake.CalledHandshake;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
@@ -15,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -180,15 +182,30 @@ final class RaftTransport implements RaftServerRpc {
     if (!settings.votes().mayStand()) {
       throw new IOException("this node does not take part in elections as a candidate");
     }
-    RaftRoles.beforeStanding(server.getDivision(groupId));
+    RaftServer.Division division = server.getDivision(groupId);
+    RaftRoles.beforeStanding(division);
+    Optional<ElectionTimeouts> timeouts = ElectionTimeouts.of(division);
+    if (!request.getPreVote()) {
+      timeouts.ifPresent(own -> own.round(request.getCandidateTerm()));
+    }
+    long beganNanos = settings.ticker().nanos();
+    long roundNanos = timeouts.map(own -> own.maxRpcTimeoutMs() * 1_000_000L).orElse(0L);
     settings.votes().beforeTelling(request.getCandidateTerm());
-    return ask(
-        request.getServerRequest().getReplyId(),
-        FrameKind.VOTE,
-        request.toBuilder()
-            .setServerRequest(settings.history().stamp(request.getServerRequest()))
-            .build(),
-        RequestVoteReplyProto.parser());
+    try {
+      return ask(
+          request.getServerRequest().getReplyId(),
+          FrameKind.VOTE,
+          request.toBuilder()
+              .setServerRequest(settings.history().stamp(request.getServerRequest()))
+              .build(),
+          RequestVoteReplyProto.parser(),
+          Math.max(settings.askNanos(), roundNanos));
+    } catch (InterruptedIOException roundEnded) {
+      if (request.getPreVote() && division.getInfo().isCandidate()) {
+        timeouts.ifPresent(own -> own.preVoteUnanswered(settings.ticker().nanos() - beganNanos));
+      }
+      throw roundEnded;
+    }
   }
 
   /**
@@ -265,7 +282,8 @@ final class RaftTransport implements RaftServerRpc {
         request.getServerRequest().getReplyId(),
         FrameKind.ELECTION,
         request,
-        StartLeaderElectionReplyProto.parser());
+        StartLeaderElectionReplyProto.parser(),
+        settings.askNanos());
   }
 
   @Override
@@ -275,7 +293,8 @@ final class RaftTransport implements RaftServerRpc {
         request.getServerRequest().getReplyId(),
         FrameKind.INSTALL,
         request,
-        InstallSnapshotReplyProto.parser());
+        InstallSnapshotReplyProto.parser(),
+        settings.askNanos());
   }
 
   /** Appends go through {@link PipelinedLogAppender} alone. */
@@ -285,11 +304,12 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   private <M extends MessageLite> M ask(
-      ByteString peer, FrameKind kind, MessageLite request, Parser<M> parser) throws IOException {
+      ByteString peer, FrameKind kind, MessageLite request, Parser<M> parser, long nanos)
+      throws IOException {
     OutboundConnection connection = connection(RaftPeerId.valueOf(peer));
     CompletableFuture<M> answer = connection.ask(kind, request, parser);
     try {
-      return answer.get(settings.askNanos(), TimeUnit.NANOSECONDS);
+      return answer.get(nanos, TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       InterruptedIOException interrupted = new InterruptedIOException(kind + " was cancelled");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import java.io.IOException;
 import java.util.Optional;
@@ -70,6 +71,9 @@ final class VoteRule {
     Optional<String> refusal = objection(last);
     if (refusal.isEmpty()) {
       boolean binding = !request.getPreVote();
+      if (binding) {
+        ElectionTimeouts.of(division).ifPresent(own -> own.round(request.getCandidateTerm()));
+      }
       boolean newTerm = binding && ratis.enterTerm(division, request.getCandidateTerm());
       // Ratis appends outside its lock. From here on, no append of an earlier term is acknowledged.
       last = ratis.lastEntry(division);

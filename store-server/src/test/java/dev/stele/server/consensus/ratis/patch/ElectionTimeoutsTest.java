@@ -50,4 +50,37 @@ final class ElectionTimeoutsTest {
     assertThat(timeouts.minRpcTimeoutMs()).isEqualTo(3_000);
     assertThat(timeouts.maxRpcTimeoutMs()).isEqualTo(6_000);
   }
+
+  @Test
+  void eachFailedRoundDoublesTheTimeoutsUntilThereIsALeader() {
+    ElectionTimeouts timeouts = timeouts(300, 600);
+    timeouts.round(5);
+    timeouts.round(5);
+    assertThat(timeouts.maxRpcTimeoutMs()).as("the first round").isEqualTo(600);
+    timeouts.round(6);
+    assertThat(timeouts.maxRpcTimeoutMs()).isEqualTo(1_200);
+    for (long term = 7; term < 100; term++) {
+      timeouts.round(term);
+    }
+    assertThat(timeouts.minRpcTimeoutMs()).isEqualTo(300 * ElectionTimeouts.MAX_FACTOR);
+
+    timeouts.elected();
+    assertThat(timeouts.maxRpcTimeoutMs()).as("not below the minimum just read").isEqualTo(9_600);
+    timeouts.round(100);
+    assertThat(timeouts.minRpcTimeoutMs()).isEqualTo(300);
+    assertThat(timeouts.maxRpcTimeoutMs()).isEqualTo(600);
+  }
+
+  @Test
+  void unansweredPreVotesBackOffALittleAndNotForever() {
+    ElectionTimeouts timeouts = timeouts(300, 600);
+    timeouts.preVoteUnanswered(5_000_000);
+    assertThat(timeouts.maxRpcTimeoutMs()).as("the other peer decided").isEqualTo(600);
+    for (int round = 0; round < 10; round++) {
+      timeouts.preVoteUnanswered(60_000_000_000L);
+    }
+    assertThat(timeouts.maxRpcTimeoutMs()).isEqualTo(600 * ElectionTimeouts.MAX_PRE_VOTE_FACTOR);
+    ticker.advanceMillis(ElectionTimeouts.BACKOFF_HOLD.toMillis());
+    assertThat(timeouts.maxRpcTimeoutMs()).isEqualTo(600);
+  }
 }

@@ -552,6 +552,7 @@ final class RaftTransportTest {
                 switch (method.getName()) {
                   case "getInfo" -> info;
                   case "getRaftConf" -> unchanging;
+                  case "properties" -> null;
                   default -> log;
                 });
     return fake(
