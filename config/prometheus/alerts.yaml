@@ -181,6 +181,15 @@ groups:
           description: The node keeps using its current certificates. Its log and 'stele cluster status' show the certificate and the cause.
           runbook: docs/operations/troubleshoot.md#certificate-expiry
 
+      - alert: SteleLogDamaged
+        expr: stele_alarm{alarm="LOG_DAMAGED"} == 1
+        labels:
+          severity: ticket
+        annotations:
+          summary: The Raft log of node {{ $labels.node }} is damaged
+          description: The node keeps serving, but may refuse to restart. Its log and 'stele cluster status' name the file.
+          runbook: docs/operations/corruption.md#the-raft-log-is-damaged
+
       - alert: SteleSecret
         expr: stele_alarm{alarm="SECRET"} == 1
         labels:

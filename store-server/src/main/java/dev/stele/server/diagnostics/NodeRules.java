@@ -57,6 +57,7 @@ final class NodeRules {
             "DISPUTED",
             "DISK_LOW",
             "STALLED",
+            "LOG_DAMAGED",
             "CERTIFICATE",
             "SECRET",
             "MEMBERSHIP",

@@ -61,6 +61,11 @@ enum Problem {
       "The readiness check fails on %s",
       "Wait if the node has just started. Otherwise check its log, disk and Raft port.",
       "troubleshoot.md#replication-lag"),
+  LOG_DAMAGED(
+      WARNING,
+      "The Raft log is damaged on %s",
+      "Check the disk, and replace the node with 'stele cluster replace'.",
+      "corruption.md#the-raft-log-is-damaged"),
   ANONYMOUS_ACCESS(
       WARNING,
       "Callers without a credential can reach etcd keys on %s",

@@ -35,5 +35,7 @@ public enum Alarm {
   /** At a relay: it is cut off from the cluster, refused by it, or lagging. */
   UPSTREAM,
   /** A write to the Raft log hangs, or the node has stopped applying committed entries. */
-  STALLED
+  STALLED,
+  /** An entry of the Raft log cannot be read. Followers that need it install a snapshot. */
+  LOG_DAMAGED
 }

@@ -102,8 +102,10 @@ final class DoctorTest {
     assertThat(rules())
         .containsExactly(
             "disputed[n1]",
+            "stalled[n1]",
             "corrupt[n1]",
             "disk-low[n1]",
+            "log-damaged[n1]",
             "anonymous-access[n1]",
             "certificate[n1]",
             "secret[n1]",

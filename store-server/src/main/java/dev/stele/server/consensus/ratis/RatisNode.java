@@ -43,6 +43,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -400,6 +401,11 @@ public final class RatisNode implements EntryLog {
             activity.syncs(),
             downloading,
             timeouts.maxRpcTimeoutMs()));
+  }
+
+  /** Describes a damaged entry that was found in the log, until it is purged. Never blocks. */
+  public Optional<String> logDamage() throws IOException {
+    return TransportType.logDamage(division);
   }
 
   /** Purges the log, and notes who leads. One thread calls this a few times a second. */

@@ -113,10 +113,27 @@ public final class AppendReader {
     try {
       fromDisk = read(index, true);
     } catch (FileNotFoundException closed) {
-      fromDisk = read(index, false);
+      fromDisk = readClosed(index);
     } finally {
       missed = NONE;
     }
+  }
+
+  private List<LogEntryProto> readClosed(long index) throws IOException {
+    try {
+      return read(index, false);
+    } catch (FileNotFoundException e) {
+      // The file may also have been purged just now, or the process is out of descriptors.
+      EntryLocation at = ratis.locate(log, index);
+      throw at == null || at.file().exists() ? e : unreadable(index, at.file(), e);
+    }
+  }
+
+  /** Only a committed entry is certain not to have been truncated during the read. */
+  private IOException unreadable(long index, File file, IOException cause) {
+    return index <= log.getLastCommittedIndex()
+        ? new DamagedEntryException(index, file, cause)
+        : cause;
   }
 
   /** Returns nothing if the entry was purged or truncated meanwhile. */
@@ -136,11 +153,15 @@ public final class AppendReader {
       for (long index = first, bytes = 0; index <= last && bytes < READ_BYTES; index++) {
         LogEntryProto entry = readRecord(in);
         if (entry == null || entry.getIndex() != index) {
-          throw new IOException("entry " + index + " is damaged in " + file);
+          throw new IOException("wrong checksum or length");
         }
         entries.add(entry);
         bytes += entry.getSerializedSize();
       }
+    } catch (FileNotFoundException e) {
+      throw e;
+    } catch (IOException e) {
+      throw unreadable(first + entries.size(), file, e);
     }
     // If the last entry is the log's, so are all before it.
     boolean isCurrent =

@@ -51,6 +51,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   /** The minimum interval at which a follower gets every node's commit index. */
   private static final long COMMIT_INFOS_NANOS = 100_000_000;
 
+  private static final long LOG_EVERY_NANOS = 60_000_000_000L;
+
   private final RaftTransport transport;
   private final TransportSettings settings;
   private final long tickMillis;
@@ -70,6 +72,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private volatile long laterTerm = -1;
   private volatile boolean installing;
   private volatile @Nullable IOException broken;
+
+  /** Belongs to the appender's thread, like the next field. */
+  private long failures;
+
+  private long failureLoggedNanos;
 
   PipelinedLogAppender(
       RaftServer.Division division,
@@ -132,14 +139,30 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
         converse();
       } catch (InterruptedIOException e) {
         throw e;
+      } catch (DamagedEntryException e) {
+        transport.damaged(e);
+        notifier.skip(e.index());
       } catch (IOException | RuntimeException e) {
         if (isRunning()) {
-          LOG.warn("{} restarts after an error", this, e);
+          logFailure(e);
         }
         broken = null;
         boolean unusedWoken = work.tryAcquire(settings.retryNanos(), TimeUnit.NANOSECONDS);
       }
     }
+  }
+
+  /** Logs the first failure with its stack trace, and then a count at most once a minute. */
+  private void logFailure(Exception e) {
+    long now = settings.ticker().nanos();
+    if (++failures == 1) {
+      LOG.warn("{} restarts after an error", this, e);
+    } else if (now - failureLoggedNanos >= LOG_EVERY_NANOS) {
+      LOG.warn("{} has restarted after {} errors; the latest is {}", this, failures, e.toString());
+    } else {
+      return;
+    }
+    failureLoggedNanos = now;
   }
 
   private void converse() throws InterruptedException, IOException {

@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.Handshake.CalledHandshake;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
@@ -37,6 +38,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.Parser;
@@ -63,6 +65,7 @@ final class RaftTransport implements RaftServerRpc {
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
   private @Nullable TransportThreads threads;
   private volatile @Nullable RaftRequestHandler requests;
+  private volatile @Nullable DamagedEntryException damage;
   private boolean closed;
 
   RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
@@ -264,6 +267,22 @@ final class RaftTransport implements RaftServerRpc {
   boolean isCongested(String peer) {
     OutboundConnection connection = outbound.get(RaftPeerId.valueOf(peer));
     return connection != null && connection.isCongested();
+  }
+
+  /** Remembers the highest entry that this node could not read back. Any thread. */
+  synchronized void damaged(DamagedEntryException found) {
+    DamagedEntryException known = damage;
+    if (known == null || known.index() < found.index()) {
+      damage = found;
+    }
+  }
+
+  /** That entry, as long as {@code log} has it. Takes no lock. */
+  Optional<String> damageIn(RaftLog log) throws IOException {
+    DamagedEntryException known = damage;
+    return known == null || RatisInternals.get().locate(log, known.index()) == null
+        ? Optional.empty()
+        : Optional.of(String.valueOf(known.getMessage()));
   }
 
   /** Where a peer listens. */

@@ -10,11 +10,13 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells a follower that the entries that it needs were purged here. For the thread of an appender.
+ * Tells a follower that the entries that it needs were purged or are damaged here. For the thread
+ * of an appender.
  */
 final class SnapshotNotifier {
   private static final Logger LOG = LoggerFactory.getLogger(SnapshotNotifier.class);
@@ -32,6 +34,8 @@ final class SnapshotNotifier {
 
   private volatile long installed = RaftLog.INVALID_LOG_INDEX;
 
+  private volatile long damaged = RaftLog.INVALID_LOG_INDEX;
+
   SnapshotNotifier(LogAppender appender, RaftTransport transport, TransportSettings settings) {
     this.appender = appender;
     this.transport = transport;
@@ -48,8 +52,9 @@ final class SnapshotNotifier {
     RaftLog log = appender.getRaftLog();
     long next = follower.getNextIndex();
     boolean needed =
-        new InstallRule(log.getStartIndex(), log.getNextIndex())
-            .isNeeded(next, installed, appender.getPrevious(next) != null);
+        next <= damaged
+            || new InstallRule(log.getStartIndex(), log.getNextIndex())
+                .isNeeded(next, installed, appender.getPrevious(next) != null);
     if (!needed
         && !follower.hasAttemptedToInstallSnapshot()
         && appender.getLeaderState().isFollowerBootstrapping(follower)) {
@@ -63,7 +68,7 @@ final class SnapshotNotifier {
    * for a while after the follower has reported a download in progress.
    */
   void send() throws InterruptedException {
-    TermIndex first = appender.shouldNotifyToInstallSnapshot();
+    TermIndex first = firstAvailable();
     if (first == null || settings.ticker().nanos() - dueNanos < 0) {
       return;
     }
@@ -88,6 +93,19 @@ final class SnapshotNotifier {
           .setCause(e)
           .log("cannot tell a follower to install a snapshot");
     }
+  }
+
+  /** Entry {@code index} cannot be read, so the follower needs a snapshot that includes it. */
+  void skip(long index) {
+    damaged = index;
+  }
+
+  private @Nullable TermIndex firstAvailable() {
+    // Followers use only the index.
+    return appender.getFollower().getNextIndex() <= damaged
+            && appender.getRaftLog().getStartIndex() <= damaged
+        ? TermIndex.valueOf(appender.getServer().getInfo().getCurrentTerm(), damaged + 1)
+        : appender.shouldNotifyToInstallSnapshot();
   }
 
   /**

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import java.io.IOException;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.conf.Parameters;
@@ -54,6 +56,12 @@ public final class TransportType implements RpcType {
   /** Whether requests of {@code server} to a peer have lately waited behind a large entry. */
   public static boolean isCongested(RaftServer server, String peer) {
     return ((RaftTransport) server.getServerRpc()).isCongested(peer);
+  }
+
+  /** Describes an entry in the log of {@code division} that could not be read for a follower. */
+  public static Optional<String> logDamage(RaftServer.Division division) throws IOException {
+    return ((RaftTransport) division.getRaftServer().getServerRpc())
+        .damageIn(division.getRaftLog());
   }
 
   @Override
