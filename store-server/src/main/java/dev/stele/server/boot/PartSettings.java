@@ -86,12 +86,18 @@ final class PartSettings {
         defaults.readers(),
         defaults.maxCallsPerConnection(),
         defaults.maxMetadataBytes(),
-        config.api().maxConnections() == 0
-            ? defaults.maxConnections()
-            : config.api().maxConnections(),
+        ProcessLimits.connections(wantedConnections(config), ProcessLimits.maxOpenFiles()),
         config.node().stopTimeout(),
         config.etcd().listen().map(at -> etcd(config, at)),
         config.web().listen().map(at -> web(config.web(), at)));
+  }
+
+  /** The limit on client connections, if there are enough descriptors. */
+  static int wantedConnections(StoreConfig config) {
+    StoreConfig.Api api = config.api();
+    return api.maxConnections() == 0
+        ? ApiSettings.at(api.listen().host(), api.listen().port()).maxConnections()
+        : api.maxConnections();
   }
 
   static AnonymousCallers anonymous(StoreConfig config) {

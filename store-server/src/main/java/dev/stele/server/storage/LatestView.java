@@ -74,9 +74,7 @@ final class LatestView implements View {
     long objectBytes = Math.min(cacheBytes, ROW_OBJECT_BYTES);
     offHeapRows = new OffHeapRows(cacheBytes - objectBytes);
     rows = new RowCache<>(objectBytes, LatestView::rowBytes);
-    sessions =
-        new RowCache<>(
-            cacheBytes == 0 ? 0 : Math.max(cacheBytes, SESSION_BYTES), LatestView::sessionBytes);
+    sessions = new RowCache<>(cacheBytes == 0 ? 0 : SESSION_BYTES, LatestView::sessionBytes);
     this.uses = uses;
     this.memTables = memTables;
   }

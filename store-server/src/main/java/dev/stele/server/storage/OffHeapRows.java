@@ -9,8 +9,12 @@ import dev.stele.server.core.model.Row;
 import dev.stele.server.storage.codec.RowCodec;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Caches small facts in encoded form, off the heap. As objects, each write would be promoted to the
@@ -23,6 +27,7 @@ final class OffHeapRows {
   /** The ring grows by pages, and no record spans two. */
   static final int PAGE_BYTES = 64 << 10;
 
+  private static final Logger LOG = LoggerFactory.getLogger(OffHeapRows.class);
   private static final int ROW_MAX_BYTES = 8 << 10;
   private static final int BYTES_PER_SLOT = 128;
 
@@ -34,6 +39,7 @@ final class OffHeapRows {
 
   private final @Nullable ByteBuffer[] pages;
   private final int slots;
+  private final IntFunction<ByteBuffer> allocator;
   private final BinaryWriter encoded = new BinaryWriter(256);
 
   private final byte[] storedKey = new byte[ROW_MAX_BYTES];
@@ -46,9 +52,20 @@ final class OffHeapRows {
 
   private volatile long allocatedBytes;
 
+  /** The length of the ring, which ends early if there is no memory for another page. */
+  private int pageCount;
+
+  private int allocatedPages;
+
   OffHeapRows(long maxBytes) {
+    this(maxBytes, ByteBuffer::allocateDirect);
+  }
+
+  OffHeapRows(long maxBytes, IntFunction<ByteBuffer> allocator) {
+    this.allocator = allocator;
     slots = (int) (maxBytes / BYTES_PER_SLOT);
     pages = new ByteBuffer[(int) ((maxBytes - (long) slots * Long.BYTES) / PAGE_BYTES)];
+    pageCount = pages.length;
   }
 
   /** Any thread. */
@@ -86,10 +103,10 @@ final class OffHeapRows {
   synchronized boolean put(Key key, Optional<Row> row) {
     byte[] name = key.bytes().unsafeArray();
     int slot = find(key);
-    if (pages.length == 0
-        || row.isEmpty()
+    if (row.isEmpty()
         || !(row.get() instanceof Fact fact)
-        || name.length + fact.body().length() > ROW_MAX_BYTES) {
+        || name.length + fact.body().length() > ROW_MAX_BYTES
+        || !hasRoom()) {
       if (slot >= 0) {
         index().putLong(slot, 0);
       }
@@ -124,7 +141,7 @@ final class OffHeapRows {
   }
 
   private boolean holds(long position, Key key) {
-    if (position == 0 || end - position > (long) pages.length * PAGE_BYTES) {
+    if (position == 0 || end - position > (long) pageCount * PAGE_BYTES) {
       return false;
     }
     ByteBuffer page = page(position);
@@ -161,25 +178,36 @@ final class OffHeapRows {
   }
 
   private ByteBuffer page(long position) {
-    int number = (int) (position / PAGE_BYTES % pages.length);
-    ByteBuffer page = pages[number];
-    if (page == null) {
-      page = allocate(PAGE_BYTES);
-      pages[number] = page;
-    }
-    return page;
+    return Objects.requireNonNull(pages[(int) (position / PAGE_BYTES % pageCount)]);
   }
 
   private ByteBuffer index() {
-    if (index == null) {
-      index = allocate(slots * Long.BYTES);
+    return Objects.requireNonNull(index);
+  }
+
+  /** Allocates what the next record may need. A cache that cannot grow keeps its size. */
+  private boolean hasRoom() {
+    long lastPage = Math.min(end / PAGE_BYTES + 1, pageCount - 1L);
+    try {
+      if (index == null && pageCount > 0) {
+        index = allocate(slots * Long.BYTES);
+      }
+      for (; allocatedPages <= lastPage; allocatedPages++) {
+        pages[allocatedPages] = allocate(PAGE_BYTES);
+      }
+    } catch (OutOfMemoryError e) {
+      // The ring is in its first lap, so every position keeps its page.
+      pageCount = allocatedPages;
+      LOG.warn(
+          "storage.row-cache stops growing at {} MiB: {}", allocatedBytes >> 20, e.getMessage());
     }
-    return index;
+    return pageCount > 0;
   }
 
   @SuppressWarnings("NonAtomicVolatileUpdate") // One thread writes.
   private ByteBuffer allocate(int bytes) {
+    ByteBuffer buffer = allocator.apply(bytes);
     allocatedBytes += bytes;
-    return ByteBuffer.allocateDirect(bytes);
+    return buffer;
   }
 }

@@ -9,10 +9,12 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,7 +36,26 @@ final class OffHeapRowsTest {
   @ParameterizedTest
   @ValueSource(ints = {0, 1_000, 70_000, 300_000})
   void returnsTheLatestRowOrNothing(int maxBytes) {
-    OffHeapRows rows = new OffHeapRows(maxBytes);
+    checkAgainstAMap(new OffHeapRows(maxBytes), maxBytes);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 65_000, 140_000, 400_000})
+  void keepsItsSizeWhenDirectMemoryRunsOut(int freeBytes) {
+    AtomicInteger left = new AtomicInteger(freeBytes);
+    OffHeapRows rows =
+        new OffHeapRows(
+            1_000_000,
+            bytes -> {
+              if (left.addAndGet(-bytes) < 0) {
+                throw new OutOfMemoryError("Cannot reserve direct buffer memory");
+              }
+              return ByteBuffer.allocate(bytes);
+            });
+    checkAgainstAMap(rows, freeBytes);
+  }
+
+  private void checkAgainstAMap(OffHeapRows rows, int maxBytes) {
     Map<Key, Optional<Row>> latest = new HashMap<>();
     int hits = 0;
     for (int revision = 1; revision <= 50_000; revision++) {
