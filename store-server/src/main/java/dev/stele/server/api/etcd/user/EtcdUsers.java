@@ -15,6 +15,7 @@ import dev.stele.server.api.etcd.EtcdHeaders;
 import dev.stele.server.api.etcd.EtcdLeader;
 import dev.stele.server.api.etcd.EtcdLeader.Operation;
 import dev.stele.server.api.etcd.EtcdStreams;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.model.FeatureLevels;
@@ -191,7 +192,7 @@ public final class EtcdUsers {
 
   /**
    * @param prepare runs on the node that receives the call
-   * @param body runs on the leader
+   * @param body runs on the leader, unless it only reads
    */
   private <Q extends Message, R extends Message> void declare(
       MethodDescriptor<Q, R> method,
@@ -208,10 +209,16 @@ public final class EtcdUsers {
                 requests.atLeader(
                     call,
                     repeat,
-                    () -> inTurn(() -> run(call, name, all -> body.apply(all, request)))));
+                    () -> inTurn(call, () -> run(call, name, all -> body.apply(all, request)))));
     Handler<Q, R> handler =
         (call, request) -> {
           EtcdErrors.requireLevel(context.store().meta(), FeatureLevels.ETCD_USERS);
+          if (repeat == Repeat.READ) {
+            // Any node or relay can answer. The operation serves followers of earlier releases.
+            return EtcdLeader.then(
+                run(call, name, all -> body.apply(all, request)),
+                response -> CallResult.now(withHeader(response)));
+          }
           return EtcdLeader.then(
               EtcdLeader.then(prepare.handle(call, request), ready -> operation.call(call, ready)),
               response -> applied(call, response));
@@ -227,21 +234,23 @@ public final class EtcdUsers {
   }
 
   /** Responds once this node enforces the change. It has succeeded even if that wait fails. */
-  @SuppressWarnings("unchecked") // A message's builder builds messages of its type.
   private <R extends Message> CompletableFuture<CallResult<R>> applied(Call call, R response) {
-    var header = response.getDescriptorForType().findFieldByName("header");
     return context
         .readIndex()
         .linearizable(call.deadlineNanos())
-        .thenCompose(
-            waited ->
-                CallResult.now(
-                    (R) response.toBuilder().setField(header, headers.current()).build()));
+        .thenCompose(waited -> CallResult.now(withHeader(response)));
+  }
+
+  @SuppressWarnings("unchecked") // A message's builder builds messages of its type.
+  private <R extends Message> R withHeader(R response) {
+    var header = response.getDescriptorForType().findFieldByName("header");
+    return (R) response.toBuilder().setField(header, headers.current()).build();
   }
 
   private synchronized <R> CompletableFuture<CallResult<R>> inTurn(
-      Supplier<CompletableFuture<CallResult<R>>> step) {
-    if (!queued.tryTake()) {
+      Call call, Supplier<CompletableFuture<CallResult<R>>> step) {
+    Share share = context.share(call.caller());
+    if (!queued.tryTake(share)) {
       return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
     }
     CompletableFuture<CallResult<R>> result =
@@ -249,7 +258,7 @@ public final class EtcdUsers {
     last =
         result.handle(
             (done, thrown) -> {
-              queued.giveBack();
+              queued.giveBack(share);
               return true;
             });
     return result;
