@@ -60,6 +60,7 @@ final class EtcdUsersIT {
         "round-trip",
         "patroni",
         "patroni-tls",
+        "patroni-relay",
         "tenants"
       })
   void etcdUsersWorkInHarderScenarios(String scenario) throws IOException, InterruptedException {

@@ -193,6 +193,39 @@ final class RelayOutageTest {
   }
 
   @Test
+  @Tag("long")
+  void olderRelayBlocksTheNextFeatureLevel() throws InterruptedException {
+    try (LocalCluster cluster = cluster(Map.of("node.max-feature-level", "5"));
+        LocalRelay relay = new LocalRelay(cluster, "r0").set("node.max-feature-level", "5");
+        StoreClient client = client(cluster.endpoints()).build()) {
+      cluster.stop(0);
+      cluster.restart(
+          0,
+          old ->
+              new StoreConfig(
+                  old.cluster(),
+                  new StoreConfig.Node(
+                      old.node().id(), old.node().dataDir(), old.node().stopTimeout(), 6),
+                  old.api(),
+                  old.raft(),
+                  old.http(),
+                  old.storage(),
+                  old.compaction(),
+                  old.members(),
+                  old.log()));
+      relay.start().ready();
+
+      assertThat(
+              LocalRelay.stele(
+                  "cluster", "level", "--raise", "--endpoints", cluster.endpoints().get(0)))
+          .contains("6 is blocked by r0")
+          .endsWith("code 1");
+      assertThatThrownBy(() -> client.cluster().raiseFeatureLevel(6).join())
+          .hasMessageContaining("relay r0 supports levels up to 5");
+    }
+  }
+
+  @Test
   void configurationOfARelayNeedsACredentialAndAnAddress() {
     assertThatThrownBy(
             () ->

@@ -33,7 +33,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Calls each method as each sort of caller, in each mode and by both protocols, with requests that
- * succeed for whoever may make them. {@link MethodTable} says who may.
+ * succeed for whoever may make them. {@link MethodTable} says who may. {@link AccessRoutesTest}
+ * compares followers, relays and the etcd listener with that.
  */
 final class AccessMatrixTest {
   private static final String SERVED = "served";
@@ -193,7 +194,7 @@ final class AccessMatrixTest {
   }
 
   /** Some answers have refusals inside. */
-  private static String outcome(Message message) {
+  static String outcome(Message message) {
     String problem = "";
     if (message instanceof WatchResponse watch) {
       problem = watch.getRefused().getProblem().getReason();

@@ -260,6 +260,10 @@ final class OpenStreamsTest {
   }
 
   private static String jwt(ECKey key) throws JOSEException {
+    return jwt(key, 600);
+  }
+
+  static String jwt(ECKey key, long lifeSeconds) throws JOSEException {
     Instant now = Instant.now();
     JWTClaimsSet claims =
         new JWTClaimsSet.Builder()
@@ -268,7 +272,7 @@ final class OpenStreamsTest {
             .subject("bob")
             .claim("roles", List.of("ops"))
             .issueTime(Date.from(now))
-            .expirationTime(Date.from(now.plusSeconds(600)))
+            .expirationTime(Date.from(now.plusSeconds(lifeSeconds)))
             .build();
     SignedJWT jwt = new SignedJWT(new JWSHeader(JWSAlgorithm.ES256), claims);
     jwt.sign(new ECDSASigner(key));
