@@ -14,7 +14,10 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.snapshot.Identities;
+import dev.stele.snapshot.place.DirectoryPlace;
+import dev.stele.snapshot.place.PublishedSnapshot;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
@@ -79,6 +82,9 @@ public final class SnapshotRestoreCommand extends OutputCommand {
     OptionalLong wanted = epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
     Identities identities = identity.read(terminal());
     Path snapshot = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
+    if (epoch == null) {
+      requireUnusedEpoch(snapshot);
+    }
     Restored restored = new RestoreWithProgress(terminal(), identities).run(snapshot, wanted, node);
     if (isJson()) {
       print(json(node, restored));
@@ -86,6 +92,26 @@ public final class SnapshotRestoreCommand extends OutputCommand {
       terminal().out().print(text(node, restored));
     }
     return ExitCode.OK;
+  }
+
+  /** A later epoch in the same place proves an earlier restore, whose revisions must not repeat. */
+  private static void requireUnusedEpoch(Path snapshot) throws IOException {
+    Optional<PublishedSnapshot> own = PublishedSnapshot.parse(snapshot.getFileName().toString());
+    Path place = snapshot.toAbsolutePath().getParent();
+    if (own.isEmpty() || !Files.isReadable(place)) {
+      return;
+    }
+    long used =
+        new DirectoryPlace(place)
+            .list().stream().mapToLong(PublishedSnapshot::epoch).max().orElse(0);
+    if (used > own.get().epoch()) {
+      throw CliException.badInput(
+              "--epoch", "is required, because " + place + " has a snapshot of epoch " + used)
+          .withAdvice(
+              "For a new cluster, pass --epoch "
+                  + (used + 1)
+                  + " on every node. For a late node of the running cluster, pass that cluster's epoch.");
+    }
   }
 
   private StoreConfig node() {

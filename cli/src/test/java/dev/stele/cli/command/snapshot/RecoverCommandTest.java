@@ -13,11 +13,13 @@ import dev.stele.client.snapshot.SnapshotSaver;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotReader;
+import dev.stele.snapshot.place.PublishedSnapshot;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -172,5 +174,18 @@ final class RecoverCommandTest {
       }
     }
     return facts;
+  }
+
+  @Test
+  void restoreNeedsAnEpochIfItsPlaceShowsAnEarlierRestore(@TempDir Path place) throws IOException {
+    Path old = Files.copy(saved, place.resolve(new PublishedSnapshot(0, 23, Instant.EPOCH).name()));
+    Files.createFile(place.resolve(new PublishedSnapshot(1, 1L << 40, Instant.EPOCH).name()));
+    Path data = place.resolve("data");
+    assertThat(
+            new CliRun()
+                .run("snapshot", "restore", old.toString(), "--data", data.toString())
+                .err())
+        .contains("--epoch 2");
+    assertThat(data).doesNotExist();
   }
 }

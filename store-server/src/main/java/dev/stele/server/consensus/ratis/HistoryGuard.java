@@ -2,7 +2,6 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
-import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.LogPosition;
@@ -32,7 +31,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   /** Carries the cluster id in Ratis's addresses. Ratis and earlier releases ignore the field. */
   private static final int CLUSTER_FIELD = 1000;
 
-  private final Supplier<Optional<ClusterIdentity>> identity;
+  private final Supplier<Optional<String>> clusterId;
   private final Supplier<LogPosition> applied;
   private final LongSupplier term;
   private final long restoredTerm;
@@ -46,11 +45,11 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
    * @param restoredTerm see {@link RestoredLog#firstTerm}
    */
   HistoryGuard(
-      Supplier<Optional<ClusterIdentity>> identity,
+      Supplier<Optional<String>> clusterId,
       Supplier<LogPosition> applied,
       LongSupplier term,
       long restoredTerm) {
-    this.identity = identity;
+    this.clusterId = clusterId;
     this.applied = applied;
     this.term = term;
     this.restoredTerm = restoredTerm;
@@ -59,7 +58,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   /** Empty until this node has applied the formation of its cluster. */
   private ByteString cluster() {
     if (cluster.isEmpty()) {
-      identity.get().ifPresent(own -> cluster = ByteString.copyFromUtf8(own.clusterId()));
+      clusterId.get().ifPresent(own -> cluster = ByteString.copyFromUtf8(own));
     }
     return cluster;
   }

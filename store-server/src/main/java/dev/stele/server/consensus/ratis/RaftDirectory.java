@@ -33,7 +33,21 @@ public final class RaftDirectory {
 
   private static final String FILE = "group";
 
+  private static final String CLUSTER_FILE = "cluster-id";
+
   private RaftDirectory() {}
+
+  /** Saves the cluster id, which a store forgets if it crashes before its first flush. */
+  static void noteCluster(Path raft, String clusterId) throws IOException {
+    DurableFiles.REAL.replace(
+        raft.resolve(CLUSTER_FILE), (clusterId + "\n").getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** What {@link #noteCluster} saved. */
+  static Optional<String> cluster(Path raft) throws IOException {
+    Path file = raft.resolve(CLUSTER_FILE);
+    return Files.exists(file) ? Optional.of(Files.readString(file).strip()) : Optional.empty();
+  }
 
   /**
    * The group that a restored cluster begins with.

@@ -21,6 +21,7 @@ import dev.stele.server.consensus.ratis.transport.TransportType;
 import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Checkpoints;
@@ -220,8 +221,9 @@ public final class RatisNode implements EntryLog {
   }
 
   private HistoryGuard historyGuard() throws IOException {
+    Optional<String> noted = RaftDirectory.cluster(settings.raftDirectory());
     return new HistoryGuard(
-        () -> store.meta().identity(),
+        () -> store.meta().identity().map(ClusterIdentity::clusterId).or(() -> noted),
         store::applied,
         () -> division().getInfo().getCurrentTerm(),
         RestoredLog.firstTerm(settings.raftDirectory()));

@@ -15,6 +15,7 @@ import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -97,7 +98,17 @@ final class StoreStateMachine extends BaseStateMachine {
     this.division = division;
     this.raftDirectory = settings.raftDirectory();
     this.applier =
-        new LogApplier(store, after, ticker, settings.maxFeatureLevel(), (position, meta) -> {});
+        new LogApplier(store, after, ticker, settings.maxFeatureLevel(), this::noteFormation);
+  }
+
+  private void noteFormation(LogPosition position, StoreMeta next) {
+    if (next.identity().isPresent() && store.meta().identity().isEmpty()) {
+      try {
+        RaftDirectory.noteCluster(raftDirectory, next.identity().get().clusterId());
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
   }
 
   /** The store's metadata after the last applied entry. Any thread. */

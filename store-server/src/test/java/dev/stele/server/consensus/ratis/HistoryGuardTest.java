@@ -4,7 +4,6 @@ package dev.stele.server.consensus.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.LogPosition;
@@ -27,11 +26,7 @@ final class HistoryGuardTest {
 
   private HistoryGuard guard(String cluster, LogPosition applied, long restoredTerm) {
     HistoryGuard guard =
-        new HistoryGuard(
-            () -> Optional.of(new ClusterIdentity(cluster, 0)),
-            () -> applied,
-            () -> 6,
-            restoredTerm);
+        new HistoryGuard(() -> Optional.of(cluster), () -> applied, () -> 6, restoredTerm);
     guard.reportTo(alarms);
     return guard;
   }

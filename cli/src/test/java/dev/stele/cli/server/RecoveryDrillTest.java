@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.server;
+
+import static dev.stele.cli.server.LocalRelay.put;
+import static dev.stele.cli.server.LocalRelay.read;
+import static dev.stele.cli.server.LocalRelay.stele;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.client.Keys;
+import dev.stele.client.ReadMode;
+import dev.stele.client.StoreClient;
+import dev.stele.client.StoreClientBuilder;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.server.boot.DataRestore;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.restore.SnapshotRestore;
+import dev.stele.server.testing.LocalCluster;
+import dev.stele.snapshot.SnapshotReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Seeded series of accidents, each followed by the manual's remedy, while {@link DrillClients} run.
+ * Seed N begins with accident N modulo their number. {@code -Ddrill.seed} is the first seed, and
+ * {@code -Ddrill.seeds} their number.
+ */
+@Tag("long")
+final class RecoveryDrillTest {
+  private static final int ACCIDENTS_PER_SEED = 3;
+
+  private enum Accident {
+    ALL_WIPED,
+    TWO_WIPED,
+    TWO_LOST,
+    ROLLED_BACK,
+    SWAPPED,
+    FOREIGN_DIRECTORY,
+    RESTORED_TWICE
+  }
+
+  @TempDir Path folder;
+  private LocalCluster cluster;
+  private DrillClients clients;
+  private List<StoreConfig> configs;
+  private int files;
+  private long epoch;
+
+  static LongStream seeds() {
+    long first = Long.getLong("drill.seed", 0);
+    return LongStream.range(first, first + Long.getLong("drill.seeds", Accident.values().length));
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void nothingIsLostOrMixed(long seed) throws Exception {
+    SplittableRandom random = new SplittableRandom(seed);
+    try (LocalCluster started = LocalCluster.start(3);
+        DrillClients running = new DrillClients(started.endpoints(), folder.resolve("backups"))) {
+      cluster = started;
+      clients = running;
+      configs = IntStream.range(0, 3).mapToObj(node -> cluster.node(node).config()).toList();
+      Accident[] all = Accident.values();
+      for (int round = 0; round < ACCIDENTS_PER_SEED; round++) {
+        Accident accident =
+            all[round == 0 ? (int) (seed % all.length) : random.nextInt(all.length)];
+        int node = random.nextInt(3);
+        try {
+          clients.awaitWrites();
+          happen(accident, node, (node + 1) % 3, (node + 2) % 3);
+          cluster.mend();
+          clients.check(next());
+          await()
+              .atMost(LocalCluster.START_TIMEOUT)
+              .untilAsserted(
+                  () ->
+                      assertThat(stele("hash", "--endpoints", cluster.endpoints().get(0)))
+                          .endsWith("exit code 0"));
+        } catch (Exception | AssertionError e) {
+          throw new AssertionError(
+              "seed " + seed + ", round " + round + ": " + accident + " at n" + node + ": " + e, e);
+        }
+      }
+    }
+  }
+
+  private void happen(Accident accident, int a, int b, int c) throws Exception {
+    switch (accident) {
+      case ALL_WIPED -> allWiped();
+      case TWO_WIPED -> twoWiped(a, b, c);
+      case TWO_LOST -> twoLost(a, b, c);
+      case ROLLED_BACK -> rolledBack(a, b, c);
+      case SWAPPED -> swapped(a, b);
+      case FOREIGN_DIRECTORY -> foreignDirectory();
+      case RESTORED_TWICE -> restoredTwice(a, b, c);
+    }
+  }
+
+  /** The nodes restart empty, and the publisher meets the cluster that they form. */
+  private void allWiped() throws Exception {
+    crash();
+    setAside(0, 1, 2);
+    cluster.mend();
+    writeForeign(0);
+    for (int attempt = 0; attempt < 3; attempt++) {
+      assertThat(clients.tryPublish()).doesNotEndWith("exit code 0");
+    }
+    crash();
+    Path backup = next();
+    clients.excuseAfter(clients.lastBackup(backup).revision());
+    restore(backup, ++epoch, 0, 1, 2);
+  }
+
+  /** The two form an empty cluster, which the survivor then meets. */
+  private void twoWiped(int survivor, int b, int c) throws Exception {
+    long held = crashKnowing(survivor);
+    setAside(b, c);
+    start(b, c);
+    writeForeign(b);
+    cluster.restart(survivor);
+    assertDoesNotServe(survivor);
+    crash();
+    restore(recover(survivor, held), ++epoch, 0, 1, 2);
+  }
+
+  /** The survivor is not restored with the others, and returns with its old data. */
+  private void twoLost(int survivor, int b, int c) throws Exception {
+    Path rescued = recover(survivor, crashKnowing(survivor));
+    restore(rescued, ++epoch, b, c);
+    start(b, c);
+    cluster.restart(survivor);
+    assertDoesNotServe(survivor);
+    clients.awaitWrites();
+    cluster.kill(survivor);
+    restore(rescued, epoch, survivor);
+  }
+
+  /** Two nodes elect a leader without the latest writes, which only the third has. */
+  private void rolledBack(int ahead, int back, int lagging) throws Exception {
+    clients.pause();
+    cluster.kill(back);
+    cluster.kill(lagging);
+    Path image = copy(data(back), next());
+    start(back);
+    try (StoreClient client = client(ahead).build()) {
+      clients.writeAt(client);
+      read(client, "app/any", ReadMode.linearizable());
+    }
+    long held = cluster.node(ahead).revision();
+    cluster.kill(back);
+    long term = term(ahead);
+    cluster.stop(ahead);
+    setAside(back);
+    Files.move(image, data(back));
+    do {
+      crash();
+      start(back, lagging);
+    } while (term(back) <= term + 1);
+    writeForeign(back);
+    cluster.restart(ahead);
+    await()
+        .atMost(LocalCluster.START_TIMEOUT)
+        .until(() -> Files.exists(data(ahead).resolve("CORRUPT")));
+    assertDoesNotServe(ahead);
+    crash();
+    restore(recover(ahead, held), ++epoch, 0, 1, 2);
+    cluster.mend();
+    clients.resume();
+  }
+
+  private void swapped(int a, int b) throws IOException {
+    cluster.kill(a);
+    cluster.kill(b);
+    swap(data(a), data(b));
+    for (int node : List.of(a, b)) {
+      assertThatThrownBy(() -> cluster.restart(node))
+          .hasMessageContaining("belongs to node")
+          .hasMessageNotContaining("delete");
+    }
+    swap(data(a), data(b));
+  }
+
+  /** n0's address then leads to another cluster, with the same name and secret. */
+  private void foreignDirectory() throws Exception {
+    Path foreign = next();
+    try (LocalCluster other = LocalCluster.start(1)) {
+      writeForeign(other.endpoints().get(0));
+      other.stop(0);
+      Files.move(other.directory().resolve("n0"), foreign);
+    }
+    cluster.kill(0);
+    swap(data(0), foreign);
+    start(0);
+    clients.awaitWrites();
+    assertThat(stele("list", "app/", "--local", "--endpoints", cluster.endpoints().get(0)))
+        .contains(DrillClients.FOREIGN)
+        .doesNotContain("app/k");
+    cluster.kill(0);
+    swap(data(0), foreign);
+  }
+
+  /** Both attempts have the same epoch, and a member of the first is there at the election. */
+  private void restoredTwice(int old, int b, int c) throws Exception {
+    clients.pause();
+    Path backup = next();
+    assertThat(
+            stele(
+                "snapshot",
+                "save",
+                backup.toString(),
+                "--timeout=30s",
+                "--endpoints",
+                cluster.endpoints().get(old)))
+        .endsWith("exit code 0");
+    crash();
+    restore(backup, ++epoch, 0, 1, 2);
+    cluster.mend();
+    writeForeign(old);
+    cluster.stop(old);
+    crash();
+    restore(backup, epoch, b, c);
+    cluster.restart(old);
+    start(b, c);
+    assertDoesNotServe(old);
+    cluster.kill(old);
+    restore(backup, epoch, old);
+    cluster.mend();
+    clients.resume();
+  }
+
+  /** Crashes all nodes, and returns a revision that {@code node} had applied. */
+  private long crashKnowing(int node) {
+    long held = cluster.node(node).revision();
+    crash();
+    return held;
+  }
+
+  private Path recover(int node, long held) throws IOException {
+    Path file = next();
+    assertThat(stele("snapshot", "recover", data(node).toString(), file.toString()))
+        .endsWith("exit code 0");
+    try (SnapshotReader reader = SnapshotReader.open(file)) {
+      assertThat(reader.header().revision()).isGreaterThanOrEqualTo(held);
+      clients.excuseAfter(reader.header().revision());
+    }
+    return file;
+  }
+
+  private void restore(Path file, long newEpoch, int... nodes) throws IOException {
+    setAside(nodes);
+    for (int node : nodes) {
+      try (SnapshotRestore backup = SnapshotRestore.open(file, OptionalLong.of(newEpoch))) {
+        DataRestore.run(backup, configs.get(node), bytes -> {});
+      }
+    }
+  }
+
+  private void assertDoesNotServe(int node) {
+    try (StoreClient client = client(node).requestTimeout(Duration.ofSeconds(3)).build()) {
+      assertThatThrownBy(() -> read(client, DrillClients.FOREIGN, ReadMode.linearizable()))
+          .hasCauseInstanceOf(SteleException.class);
+    }
+  }
+
+  private void writeForeign(int node) {
+    writeForeign(cluster.endpoints().get(node));
+  }
+
+  private static void writeForeign(String endpoint) {
+    try (StoreClient client = LocalRelay.client(List.of(endpoint)).discovery(false).build()) {
+      client.facts().put(Keys.kind("app"), KindPolicy.bytes()).join();
+      put(client, DrillClients.FOREIGN, "of another history");
+      read(client, DrillClients.FOREIGN, ReadMode.linearizable());
+    }
+  }
+
+  private StoreClientBuilder client(int node) {
+    return LocalRelay.client(List.of(cluster.endpoints().get(node))).discovery(false);
+  }
+
+  private void start(int... nodes) throws InterruptedException {
+    IntStream.of(nodes).forEach(cluster::restart);
+    for (int node : nodes) {
+      assertThat(cluster.node(node).awaitReady(LocalCluster.START_TIMEOUT))
+          .as("n%d is ready", node)
+          .isTrue();
+    }
+  }
+
+  private void crash() {
+    IntStream.range(0, 3).parallel().forEach(cluster::kill);
+  }
+
+  private long term(int node) {
+    return cluster.node(node).leadership().standing().term();
+  }
+
+  private Path data(int node) {
+    return configs.get(node).node().dataDir();
+  }
+
+  private Path next() {
+    return folder.resolve("file-" + files++);
+  }
+
+  private void setAside(int... nodes) throws IOException {
+    for (int node : nodes) {
+      Files.move(data(node), next());
+    }
+  }
+
+  private void swap(Path one, Path other) throws IOException {
+    Path held = Files.move(one, next());
+    Files.move(other, one);
+    Files.move(held, other);
+  }
+
+  private static Path copy(Path from, Path to) throws IOException {
+    try (Stream<Path> all = Files.walk(from)) {
+      for (Path file : all.toList()) {
+        Files.copy(file, to.resolve(from.relativize(file)));
+      }
+    }
+    return to;
+  }
+}
