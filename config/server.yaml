@@ -67,6 +67,11 @@ node:
   # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 6
   max-feature-level: 0
 
+  # A leader transfers leadership to a voter with a higher priority, once that voter has been ready
+  # for 10 s. Elections ignore it.
+  # STELE_NODE_LEADER_PRIORITY: an integer from 0 to 100
+  leader-priority: 0
+
 # The listener for client and peer RPCs.
 api:
   # The gRPC address for clients and peers. Any client that reaches it has full access unless
@@ -196,6 +201,11 @@ etcd:
   # callers.
   # STELE_ETCD_CLIENT_CA: a file path, or empty
   client-ca: ""
+
+  # Whether a certificate's common name identifies its caller. If false, the certificate only admits
+  # the connection, and the client needs a password or a token for any role.
+  # STELE_ETCD_CLIENT_CERT_AUTH: true or false
+  client-cert-auth: true
 
 # The listener for the JSON API.
 web:

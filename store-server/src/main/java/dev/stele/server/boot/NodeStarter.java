@@ -329,6 +329,7 @@ final class NodeStarter {
             new CopyTarget(storage.store().intake(), copied),
             options.network());
     consensus.reportTo(storage.alarms());
+    consensus.membership().leaderPriority(config.node().leaderPriority());
     return consensus;
   }
 

@@ -97,6 +97,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   /** The callers that wait, all for the same change. */
   private final List<Ask> asks = new ArrayList<>();
 
+  private volatile int leaderPriority;
   private volatile Alarms alarms = new Alarms(Alarms.Listener.NONE);
   private @Nullable Join join;
   private @Nullable Failed failed;
@@ -150,6 +151,16 @@ public final class MembershipManager implements Membership, AutoCloseable {
   public void reportTo(Alarms nodeAlarms) {
     raft.reportTo(nodeAlarms);
     alarms = nodeAlarms;
+  }
+
+  /** Sets this node's {@code node.leader-priority}. */
+  public void leaderPriority(int priority) {
+    leaderPriority = priority;
+  }
+
+  @Override
+  public int leaderPriority() {
+    return leaderPriority;
   }
 
   @Override

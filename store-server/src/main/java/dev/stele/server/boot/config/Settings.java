@@ -151,6 +151,14 @@ public final class Settings {
           "The highest feature level that the node supports, to emulate an older release in"
               + " an upgrade rehearsal. 0: no limit.");
 
+  static final Setting<Integer> NODE_LEADER_PRIORITY =
+      new Setting<>(
+          "node.leader-priority",
+          number(0, 100),
+          0,
+          "A leader transfers leadership to a voter with a higher priority, once that voter has"
+              + " been ready for 10 s. Elections ignore it.");
+
   static final Setting<Endpoint> API_LISTEN =
       new Setting<>(
           "api.listen",
@@ -607,6 +615,7 @@ public final class Settings {
           NODE_DATA_DIR,
           NODE_STOP_TIMEOUT,
           NODE_MAX_FEATURE_LEVEL,
+          NODE_LEADER_PRIORITY,
           API_LISTEN,
           API_MAX_CONNECTIONS,
           RAFT_LISTEN,

@@ -226,13 +226,21 @@ public record StoreConfig(
    *
    * @param maxFeatureLevel the highest feature level that it advertises; 0: the highest that it
    *     supports
+   * @param leaderPriority a leader hands over to a ready voter with a higher one
    */
-  public record Node(String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel) {
+  public record Node(
+      String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel, int leaderPriority) {
     public Node {
       id = Settings.NODE_ID.require(id);
       dataDir = Settings.NODE_DATA_DIR.require(dataDir);
       stopTimeout = Settings.NODE_STOP_TIMEOUT.require(stopTimeout);
       maxFeatureLevel = Settings.NODE_MAX_FEATURE_LEVEL.require(maxFeatureLevel);
+      leaderPriority = Settings.NODE_LEADER_PRIORITY.require(leaderPriority);
+    }
+
+    /** With the lowest leader priority. */
+    public Node(String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel) {
+      this(id, dataDir, stopTimeout, maxFeatureLevel, 0);
     }
 
     /** The highest feature level that the node advertises, from 1. */

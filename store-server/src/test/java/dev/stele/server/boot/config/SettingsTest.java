@@ -37,6 +37,7 @@ final class SettingsTest {
         row("cluster.secret-file", List.of("", "a/secrets"), List.of("a\0b")),
         // ConfigRulesTest checks what enforce needs.
         row("cluster.auth", List.of("", "open", "observe"), List.of("on", "enforced")),
+        row("node.leader-priority", List.of("0", "100"), List.of("-1", "101", "")),
         row("node.data-dir", List.of("/var/lib/stele", "."), List.of("", "a\0b")),
         row(
             "node.stop-timeout",

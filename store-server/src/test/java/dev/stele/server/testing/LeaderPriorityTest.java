@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.server.boot.config.StoreConfig;
+import java.time.Duration;
+import java.util.OptionalInt;
+import java.util.UUID;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("long")
+final class LeaderPriorityTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  private static StoreConfig preferred(StoreConfig config) {
+    StoreConfig.Node node = config.node();
+    return new StoreConfig(
+        config.cluster(),
+        new StoreConfig.Node(node.id(), node.dataDir(), node.stopTimeout(), 0, 1),
+        config.api(),
+        config.raft(),
+        config.http(),
+        config.storage(),
+        config.compaction(),
+        config.members(),
+        config.log());
+  }
+
+  @Test
+  void thePreferredVoterGetsLeadershipWithoutAFailedWrite() throws InterruptedException {
+    try (LocalCluster cluster = LocalCluster.start(3)) {
+      int first = cluster.awaitLeader(PATIENCE);
+      int preferred = (first + 1) % 3;
+      cluster.stop(preferred);
+      cluster.restart(preferred, LeaderPriorityTest::preferred);
+
+      try (RawClient client = new RawClient(cluster.endpoints().get(first))) {
+        await()
+            .atMost(PATIENCE)
+            .pollInterval(Duration.ofMillis(1))
+            .until(
+                () -> {
+                  assertThat(client.put("config/a", UUID.randomUUID().toString()).getRevision())
+                      .isPositive();
+                  return cluster.leader().equals(OptionalInt.of(preferred));
+                });
+      }
+    }
+  }
+}
