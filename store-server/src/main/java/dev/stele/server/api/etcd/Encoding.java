@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Protobuf encoding of a response whose keys and values have not been read yet. Its exact size
@@ -26,6 +27,9 @@ final class Encoding {
 
     /** The heap that the part occupies until it is sent, approximately. */
     long retainedBytes();
+
+    /** The bytes, if they need no snapshot. {@link #retainedBytes} need not include them. */
+    @Nullable Bytes preloaded();
 
     /** Returns exactly {@link #sizeBytes} bytes, from any snapshot that has the history. */
     Bytes read(StateStore.Snapshot snapshot);
@@ -45,6 +49,11 @@ final class Encoding {
 
     @Override
     public Bytes read(StateStore.Snapshot snapshot) {
+      return bytes;
+    }
+
+    @Override
+    public Bytes preloaded() {
       return bytes;
     }
   }
@@ -99,6 +108,23 @@ final class Encoding {
 
   long retainedBytes() {
     return parts.stream().mapToLong(Part::retainedBytes).sum();
+  }
+
+  /** The heap of the preloaded keys among {@code parts}. */
+  static long preloadedBytes(List<? extends Part> parts) {
+    long bytes = 0;
+    for (Part part : parts) {
+      bytes += part instanceof KeyChunk && part.preloaded() != null ? part.sizeBytes() : 0;
+    }
+    return bytes;
+  }
+
+  void unload() {
+    for (Part part : parts) {
+      if (part instanceof KeyChunk keys) {
+        keys.unload();
+      }
+    }
   }
 
   List<Part> parts() {

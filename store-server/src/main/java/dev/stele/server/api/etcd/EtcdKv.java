@@ -30,7 +30,6 @@ import dev.stele.server.request.ReadExecutor.SnapshotStep;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
-import dev.stele.server.transport.call.ChunkedResponse;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
@@ -87,8 +86,7 @@ public final class EtcdKv {
   }
 
   private ResponseEncoder encoder(Call call, StateStore.Snapshot snapshot) {
-    return new ResponseEncoder(
-        snapshot, counts, LargeResponses.readyBytes(call, ChunkedResponse.USUAL_BYTES));
+    return new ResponseEncoder(snapshot, counts, LargeResponses.preloadBytes(call));
   }
 
   KeySelection selection(RangeRequest request) {

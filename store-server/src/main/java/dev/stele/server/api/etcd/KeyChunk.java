@@ -15,11 +15,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Consecutive elements of a repeated {@code KeyValue} field: at most {@link
- * ChunkedResponse#USUAL_BYTES}, or one larger value. The keys were selected and measured by their
- * heads, and are read when needed.
+ * ChunkedResponse#USUAL_BYTES}, or one larger value. Unless they were preloaded while they were
+ * selected, they are read when needed.
  */
 final class KeyChunk implements Encoding.Part {
   private static final int OBJECT_BYTES = 96;
@@ -30,6 +31,8 @@ final class KeyChunk implements Encoding.Part {
   private final List<Key> keys;
 
   private final int sizeBytes;
+
+  private @Nullable Bytes preloaded;
 
   /**
    * What the chunks of one field share.
@@ -72,7 +75,20 @@ final class KeyChunk implements Encoding.Part {
   }
 
   @Override
+  public @Nullable Bytes preloaded() {
+    return preloaded;
+  }
+
+  /** Frees the preloaded bytes, which are then read again when needed. */
+  void unload() {
+    preloaded = null;
+  }
+
+  @Override
   public Bytes read(StateStore.Snapshot snapshot) {
+    if (preloaded != null) {
+      return preloaded;
+    }
     EtcdReader reader = reader(snapshot, shape.position());
     BinaryWriter out = new BinaryWriter(sizeBytes);
     if (!shape.isScan()) {
@@ -119,13 +135,38 @@ final class KeyChunk implements Encoding.Part {
     private final List<Key> keys = new ArrayList<>();
     private int sizeBytes;
 
-    Builder(Shape shape) {
+    /** The keys of the chunk if it is preloaded, and otherwise none. */
+    private final List<EtcdHead> heads = new ArrayList<>();
+
+    private final List<Bytes> values = new ArrayList<>();
+    private long roomBytes;
+
+    /**
+     * @param preloadBytes how much of the field may be encoded at once
+     */
+    Builder(Shape shape, long preloadBytes) {
       this.shape = shape;
+      roomBytes = preloadBytes;
     }
 
+    /** Whether the next key should come with its value. */
+    boolean preloads() {
+      return roomBytes > 0;
+    }
+
+    /** Adds a key, whose value is read when needed. */
     void add(EtcdHead head) {
+      add(head, shape.withValues() ? null : Bytes.EMPTY);
+    }
+
+    /**
+     * @param value null if it has not been read
+     */
+    void add(EtcdHead head, @Nullable Bytes value) {
       int size = Encoding.fieldBytes(shape.field(), KeyValues.sizeBytes(head, shape.withValues()));
-      if (sizeBytes + size > ChunkedResponse.USUAL_BYTES) {
+      roomBytes = value == null ? -1 : roomBytes - size;
+      boolean isPreloaded = value != null && roomBytes >= 0;
+      if (sizeBytes + size > ChunkedResponse.USUAL_BYTES || (!isPreloaded && !heads.isEmpty())) {
         endChunk();
       }
       if (shape.isScan() && keys.size() == 2) {
@@ -133,15 +174,30 @@ final class KeyChunk implements Encoding.Part {
       } else {
         keys.add(head.key());
       }
+      if (isPreloaded) {
+        heads.add(head);
+        values.add(value);
+      }
       sizeBytes += size;
     }
 
     private void endChunk() {
-      if (!keys.isEmpty()) {
-        chunks.add(new KeyChunk(shape, keys, sizeBytes));
-        keys.clear();
-        sizeBytes = 0;
+      if (keys.isEmpty()) {
+        return;
       }
+      KeyChunk chunk = new KeyChunk(shape, keys, sizeBytes);
+      if (!heads.isEmpty()) {
+        BinaryWriter out = new BinaryWriter(sizeBytes);
+        for (int i = 0; i < heads.size(); i++) {
+          KeyValues.write(shape.field(), heads.get(i), values.get(i), out);
+        }
+        chunk.preloaded = Bytes.wrap(out.finish());
+      }
+      chunks.add(chunk);
+      keys.clear();
+      heads.clear();
+      values.clear();
+      sizeBytes = 0;
     }
 
     List<KeyChunk> build() {

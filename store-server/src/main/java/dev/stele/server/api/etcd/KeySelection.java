@@ -16,11 +16,13 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.view.EtcdReader;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.call.ChunkedResponse;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Selects the keys of one range request: the range, then its filters, order and limit. */
 final class KeySelection {
@@ -39,6 +41,9 @@ final class KeySelection {
 
   /** The number of keys that pass the filters; exact only up to limit + 1. */
   private long matched;
+
+  /** The last key that a scan has passed. */
+  private @Nullable Key stoppedAt;
 
   KeySelection(RangeRequest request, RangeCounts counts) {
     this.counts = counts;
@@ -82,7 +87,7 @@ final class KeySelection {
    * Selects the keys as they were just before {@code position}. Call it once.
    *
    * @param field the number of the response's field that takes them
-   * @param readyBytes a single key whose value is at most this large is encoded at once
+   * @param readyBytes how much of the response may be encoded at once
    */
   List<? extends Encoding.Part> select(
       StateStore.Snapshot snapshot, Position position, int field, long readyBytes) {
@@ -103,11 +108,13 @@ final class KeySelection {
         request.getSortTarget() == SortTarget.KEY && request.getSortOrder() != SortOrder.DESCEND;
     KeyChunk.Builder chunks =
         new KeyChunk.Builder(
-            new KeyChunk.Shape(field, position, !request.getKeysOnly(), filter, isScan));
+            new KeyChunk.Shape(field, position, !request.getKeysOnly(), filter, isScan),
+            readyBytes);
     if (range.isSingle()) {
       Optional<Fact> fact =
           reader.fact(Key.trusted(range.from())).filter(it -> matches(EtcdHead.of(it)));
-      if (fact.isPresent() && fact.get().body().length() <= readyBytes) {
+      if (fact.isPresent()
+          && fact.get().body().length() <= Math.min(readyBytes, ChunkedResponse.USUAL_BYTES)) {
         return ready(field, fact.get());
       }
       fact.map(EtcdHead::of).ifPresent(chunks::add);
@@ -119,19 +126,45 @@ final class KeySelection {
     return chunks.build();
   }
 
-  /** Stops at the first match beyond the limit. The keys after it only need counting. */
+  /**
+   * Reads facts while their values can be preloaded, and then only heads. Keys beyond the limit
+   * only need counting.
+   */
   private void scan(EtcdReader reader, Position position, KeyRange range, KeyChunk.Builder chunks) {
-    reader.heads(
-        range,
-        head -> {
-          if (matches(head) && matched <= limit) {
-            chunks.add(head);
-          }
-          if (matched > limit) {
-            count += counts.count(position, range.after(head.key()), reader::count);
-          }
-          return matched <= limit;
-        });
+    // With a filter, only a further match shows that there are more.
+    long wanted = filter.isEmpty() || limit == Long.MAX_VALUE ? limit : limit + 1;
+    KeyRange rest = range;
+    if (chunks.preloads() && filter.isEmpty() && !request.getKeysOnly()) {
+      reader.facts(
+          range,
+          fact -> {
+            count++;
+            matched++;
+            chunks.add(EtcdHead.of(fact), fact.body());
+            stoppedAt = matched == wanted || !chunks.preloads() ? fact.key() : null;
+            return stoppedAt == null;
+          });
+      if (stoppedAt == null) {
+        return;
+      }
+      rest = range.after(stoppedAt);
+    }
+    if (matched < wanted) {
+      reader.heads(
+          rest,
+          head -> {
+            if (matches(head) && matched <= limit) {
+              chunks.add(head);
+            }
+            stoppedAt = head.key();
+            return matched < wanted;
+          });
+    }
+    if (matched == wanted && stoppedAt != null) {
+      long beyond = counts.count(position, range.after(stoppedAt), reader::count);
+      count += beyond;
+      matched += beyond;
+    }
   }
 
   private boolean matches(EtcdHead head) {

@@ -31,6 +31,12 @@ final class LargeResponses {
   /** Protobuf's limit for a message. */
   private static final long RESPONSE_MAX_BYTES = Integer.MAX_VALUE;
 
+  /** Enough for a page of Kubernetes objects, which is then read in one pass. */
+  private static final long PRELOAD_MAX_BYTES = 4L << 20;
+
+  /** Slow clients keep what is preloaded, so that may use only memory that is plentiful. */
+  private static final long PRELOAD_FREE_BYTES = 6 * PRELOAD_MAX_BYTES;
+
   private final ServerContext context;
   private final ReadExecutor reads;
 
@@ -64,11 +70,37 @@ final class LargeResponses {
               + " bytes, but a gRPC message is limited to 2 GiB: set a limit and read in pages");
     }
     Runnable release = retain(call, response.retainedBytes(), oldestRevision);
-    return new ChunkedResponse.Answer<>(new Reader(call, response, reported, release));
+    Reservation preloaded = reservePreloaded(call, response);
+    Runnable releaseAll =
+        () -> {
+          preloaded.close();
+          release.run();
+        };
+    return new ChunkedResponse.Answer<>(new Reader(call, response, reported, releaseAll));
+  }
+
+  /** Without plenty of memory, the keys are read again when the client is ready for them. */
+  private static Reservation reservePreloaded(Call call, Encoding response) {
+    long bytes = Encoding.preloadedBytes(response.parts());
+    Reservation reserved =
+        bytes > 0 && call.memory().fits(Purpose.RESPONSE, PRELOAD_FREE_BYTES)
+            ? call.memory().tryReserve(Purpose.RESPONSE, bytes)
+            : null;
+    if (reserved == null) {
+      response.unload();
+    }
+    return reserved == null ? Reservation.NONE : reserved;
+  }
+
+  /** How much of a response may be encoded while its keys are selected. */
+  static long preloadBytes(Call call) {
+    return call.memory().fits(Purpose.RESPONSE, PRELOAD_FREE_BYTES)
+        ? PRELOAD_MAX_BYTES
+        : readyBytes(call, ChunkedResponse.USUAL_BYTES);
   }
 
   /** How much of a response that needs {@code bytes} may be read before the client asks for it. */
-  static long readyBytes(Call call, long bytes) {
+  private static long readyBytes(Call call, long bytes) {
     boolean fits =
         bytes <= CallLimits.FREE_RESPONSE_BYTES
             || call.memory().fits(Purpose.RESPONSE, Math.min(bytes, ChunkedResponse.USUAL_BYTES));
@@ -138,6 +170,10 @@ final class LargeResponses {
     @Override
     public CompletableFuture<List<Bytes>> next() {
       List<Encoding.Part> parts = pieces.remove().parts();
+      if (parts.stream().allMatch(part -> part.preloaded() != null)) {
+        return CompletableFuture.completedFuture(
+            parts.stream().map(Encoding.Part::preloaded).toList());
+      }
       // The call's own deadline bounds only the wait for the response to begin.
       long deadlineNanos = context.ticker().nanos() + CallLimits.REPLY_TIME.toNanos();
       Call piece = new Call(call.source(), call.request(), deadlineNanos, context.ticker());

@@ -26,6 +26,7 @@ final class ResponseEncoder {
   private final RangeCounts counts;
   private final long readyBytes;
   private long retainedBytes;
+  private long preloadedBytes;
 
   /**
    * @param readyBytes how many bytes of values may be read eagerly. The rest are read when sent
@@ -122,7 +123,8 @@ final class ResponseEncoder {
       throw new IllegalStateException("a response with keys needs a snapshot");
     }
     List<? extends Encoding.Part> parts =
-        selection.select(snapshot, position, field, readyBytes - retainedBytes);
+        selection.select(snapshot, position, field, readyBytes - retainedBytes - preloadedBytes);
+    preloadedBytes += Encoding.preloadedBytes(parts);
     for (Encoding.Part part : parts) {
       retainedBytes += part.retainedBytes();
     }

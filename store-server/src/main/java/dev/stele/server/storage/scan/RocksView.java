@@ -351,18 +351,13 @@ public final class RocksView {
     }
 
     @Override
-    public Key key(Row row) {
-      return row.key();
+    public Optional<Row> get(EtcdHead head) {
+      return get(head.key());
     }
 
     @Override
-    public Position modified(Row row) {
-      return row.modified();
-    }
-
-    @Override
-    public boolean isTombstone(Row row) {
-      return row instanceof Tombstone;
+    public EtcdHead head(Row row) {
+      return EtcdHead.of(row);
     }
   }
 
@@ -382,18 +377,13 @@ public final class RocksView {
     }
 
     @Override
-    public Key key(EtcdHead head) {
-      return head.key();
+    public Optional<EtcdHead> get(EtcdHead head) {
+      return Optional.of(head);
     }
 
     @Override
-    public Position modified(EtcdHead head) {
-      return head.modified();
-    }
-
-    @Override
-    public boolean isTombstone(EtcdHead head) {
-      return head.isTombstone();
+    public EtcdHead head(EtcdHead head) {
+      return head;
     }
   }
 

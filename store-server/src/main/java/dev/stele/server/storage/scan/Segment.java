@@ -5,16 +5,18 @@ import dev.stele.server.core.model.BinaryReader;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.MalformedException;
-import java.util.ArrayList;
+import dev.stele.server.storage.codec.HeadCodec;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A summary of the rows that RocksDB has in one range of keys. A dense segment only counts its
- * facts. A sparse one, whose rows are mostly deleted, also lists their keys. Immutable.
+ * facts. A sparse one, whose rows are mostly deleted, also lists their heads. Immutable.
  */
 final class Segment {
   private static final int OBJECT_BYTES = 128;
@@ -35,8 +37,14 @@ final class Segment {
   /** No tombstone is newer than this revision. Not maintained for a dense segment. */
   final long deleted;
 
-  /** Each key as the length that it shares with its predecessor, and the rest. Null if dense. */
+  /**
+   * For each fact: the length that its key shares with the previous one, the rest, and its numbers.
+   * Null if dense.
+   */
   private final byte @Nullable [] keys;
+
+  /** The newest revision when the heads were listed. */
+  private final long listed;
 
   private final int churn;
 
@@ -47,7 +55,9 @@ final class Segment {
       long modified,
       long deleted,
       byte @Nullable [] keys,
+      long listed,
       int churn) {
+    this.listed = listed;
     this.from = from;
     this.to = to;
     this.facts = facts;
@@ -58,24 +68,28 @@ final class Segment {
   }
 
   static Segment dense(Bytes from, Bytes to, int facts, long modified) {
-    return new Segment(from, to, facts, modified, modified, null, 0);
+    return new Segment(from, to, facts, modified, modified, null, 0, 0);
   }
 
   /**
-   * @param keys of the facts, in order
+   * @param heads of the facts, in order
    */
-  static Segment sparse(Bytes from, Bytes to, List<Key> keys, long modified, long deleted) {
-    BinaryWriter out = new BinaryWriter(8 * keys.size());
+  static Segment sparse(Bytes from, Bytes to, List<EtcdHead> heads, long modified, long deleted) {
+    BinaryWriter out = new BinaryWriter(16 * heads.size());
+    BinaryWriter numbers = new BinaryWriter(32);
     byte[] previous = from.unsafeArray();
-    for (Key key : keys) {
-      byte[] bytes = key.bytes().unsafeArray();
+    for (EtcdHead head : heads) {
+      byte[] bytes = head.key().bytes().unsafeArray();
       int mismatch = Arrays.mismatch(previous, bytes);
       int shared = mismatch < 0 ? bytes.length : mismatch;
       out.putVarint(shared);
       out.putSized(Arrays.copyOfRange(bytes, shared, bytes.length));
+      numbers.clear();
+      HeadCodec.write(head, numbers);
+      out.putSized(numbers);
       previous = bytes;
     }
-    return new Segment(from, to, keys.size(), modified, deleted, out.finish(), 0);
+    return new Segment(from, to, heads.size(), modified, deleted, out.finish(), modified, 0);
   }
 
   boolean isSparse() {
@@ -87,26 +101,35 @@ final class Segment {
     return keys != null && deleted <= revision;
   }
 
-  /** The keys of the facts of a sparse segment. */
-  List<Key> keys() {
-    if (keys == null || facts == 0) {
-      return List.of();
+  /** Whether the listed heads are current. Their keys always are. */
+  boolean hasCurrentHeads() {
+    return modified == listed;
+  }
+
+  /** Visits the listed heads from {@code start} on, until {@code visitor} returns false. */
+  void scanListed(Bytes start, Predicate<EtcdHead> visitor) {
+    if (keys == null) {
+      return;
     }
-    List<Key> all = new ArrayList<>(facts);
     BinaryReader in = new BinaryReader(keys);
-    byte[] key = from.unsafeArray();
+    Bytes key = from;
     try {
-      while (all.size() < facts) {
+      for (int i = 0; i < facts; i++) {
         int shared = in.readSize();
         int rest = in.readSize();
-        key = Arrays.copyOf(key, shared + rest);
-        System.arraycopy(in.readBytes(rest).unsafeArray(), 0, key, shared, rest);
-        all.add(Key.trusted(Bytes.wrap(key)));
+        byte[] bytes = Arrays.copyOf(key.unsafeArray(), shared + rest);
+        System.arraycopy(in.readBytes(rest).unsafeArray(), 0, bytes, shared, rest);
+        key = Bytes.wrap(bytes);
+        if (key.compareTo(start) < 0) {
+          in.skipSized();
+        } else if (!visitor.test(
+            HeadCodec.read(Key.trusted(key), new BinaryReader(in.readSized().unsafeArray())))) {
+          return;
+        }
       }
     } catch (MalformedException e) {
-      throw new AssertionError("this class wrote the keys", e);
+      throw new AssertionError("this class wrote the list", e);
     }
-    return all;
   }
 
   /** The segment after a change of one of its keys. Null if it has to be scanned again. */
@@ -116,7 +139,8 @@ final class Segment {
       return null;
     }
     long revision = change.at().revision();
-    return new Segment(from, to, facts + added, revision, deleted, keys, churn + Math.abs(added));
+    return new Segment(
+        from, to, facts + added, revision, deleted, keys, listed, churn + Math.abs(added));
   }
 
   /** One segment for this one and {@code next}, which are adjacent and both dense or both empty. */
@@ -128,6 +152,7 @@ final class Segment {
         Math.max(modified, next.modified),
         Math.max(deleted, next.deleted),
         keys,
+        listed,
         churn + next.churn);
   }
 

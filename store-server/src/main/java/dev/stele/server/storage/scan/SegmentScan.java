@@ -2,9 +2,9 @@
 package dev.stele.server.storage.scan;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.Position;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -44,11 +44,10 @@ public final class SegmentScan<T> {
 
     Optional<T> get(Key key);
 
-    Key key(T row);
+    /** The row whose current head this is. */
+    Optional<T> get(EtcdHead head);
 
-    Position modified(T row);
-
-    boolean isTombstone(T row);
+    EtcdHead head(T row);
 
     /** A counter of the rows that RocksDB has passed over internally on this thread. */
     long skipped();
@@ -130,20 +129,20 @@ public final class SegmentScan<T> {
   }
 
   private void visitListed(Segment segment, Bytes from, Bytes end) {
-    for (Key key : segment.keys()) {
-      if (!wantsMore || key.bytes().compareTo(end) >= 0) {
-        return;
-      }
-      if (key.bytes().compareTo(from) < 0) {
-        continue;
-      }
-      if (counts && segment.modified <= revision) {
-        counted++;
-      } else {
-        Optional<T> row = table.get(key);
-        wantsMore = row.isEmpty() || visitor.test(row.get());
-      }
-    }
+    segment.scanListed(
+        from,
+        head -> {
+          if (head.key().bytes().compareTo(end) >= 0) {
+            return false;
+          }
+          if (counts && segment.modified <= revision) {
+            counted++;
+          } else {
+            Optional<T> row = segment.hasCurrentHeads() ? table.get(head) : table.get(head.key());
+            wantsMore = row.isEmpty() || visitor.test(row.get());
+          }
+          return wantsMore;
+        });
   }
 
   private static Bytes min(Bytes one, Bytes other) {
@@ -160,7 +159,7 @@ public final class SegmentScan<T> {
 
   /** Reads a range that no segment covers, and divides it into segments. */
   private final class Explorer implements Predicate<T> {
-    private final List<Key> keys = new ArrayList<>();
+    private final List<EtcdHead> facts = new ArrayList<>();
     private Bytes from;
 
     /** Whether a segment ends at {@link #from}. A gap there would cost each count an iterator. */
@@ -185,21 +184,22 @@ public final class SegmentScan<T> {
 
     @Override
     public boolean test(T row) {
-      Key key = table.key(row);
-      long rowRevision = table.modified(row).revision();
-      if (table.isTombstone(row)) {
+      EtcdHead head = table.head(row);
+      Key key = head.key();
+      long rowRevision = head.modRevision();
+      if (head.isTombstone()) {
         tombstones++;
         deleted = Math.max(deleted, rowRevision);
       } else {
-        if (keys.isEmpty() && from.compareTo(key.bytes()) < 0 && dead() >= MIN_ROWS) {
+        if (facts.isEmpty() && from.compareTo(key.bytes()) < 0 && dead() >= MIN_ROWS) {
           // The deleted keys at the head of a queue stay known while its items change.
           close(key.bytes());
         }
-        keys.add(key);
+        facts.add(head);
       }
       modified = Math.max(modified, rowRevision);
       wantsMore = visitor.test(row);
-      if (!wantsMore || keys.size() == SEGMENT_FACTS || tombstones == SEGMENT_ROWS) {
+      if (!wantsMore || facts.size() == SEGMENT_FACTS || tombstones == SEGMENT_ROWS) {
         close(key.bytes().next());
       }
       return wantsMore;
@@ -212,13 +212,13 @@ public final class SegmentScan<T> {
 
     private void close(Bytes to) {
       long dead = dead();
-      boolean isSparse = dead >= MIN_ROWS + (long) ROWS_PER_LOOKUP * keys.size();
-      followsSegment = isSparse || (counts && (followsSegment || dead + keys.size() >= MIN_ROWS));
+      boolean isSparse = dead >= MIN_ROWS + (long) ROWS_PER_LOOKUP * facts.size();
+      followsSegment = isSparse || (counts && (followsSegment || dead + facts.size() >= MIN_ROWS));
       if (followsSegment) {
         Segment segment =
             isSparse
-                ? Segment.sparse(from, to, keys, modified, deleted)
-                : Segment.dense(from, to, keys.size(), modified);
+                ? Segment.sparse(from, to, facts, modified, deleted)
+                : Segment.dense(from, to, facts.size(), modified);
         unpublished.add(segment);
         unpublishedBytes += segment.heapBytes();
         if (unpublishedBytes >= UNPUBLISHED_BYTES) {
@@ -226,7 +226,7 @@ public final class SegmentScan<T> {
         }
       }
       from = to;
-      keys.clear();
+      facts.clear();
       skippedBefore += dead - tombstones;
       tombstones = 0;
       modified = 0;
