@@ -110,7 +110,7 @@ final class Dataset {
                 Dataset::value,
                 Protocol.Lease.NONE));
     if (kind() == Store.DELETED) {
-      putAndDelete(setup, etcd, "c", scaled(BATCH));
+      putAndDelete(setup, etcd, "c", scaled(DELETED_BATCHES) / divisor);
       long revision = setup.one(() -> touch(etcd));
       for (Protocol protocol : protocols) {
         setup.one(() -> protocol.compact(revision));
@@ -118,7 +118,7 @@ final class Dataset {
     }
     pastRevision = setup.one(() -> touch(etcd));
     switch (kind()) {
-      case DELETED -> putAndDelete(setup, etcd, "u", scaled(BATCH / 10));
+      case DELETED -> putAndDelete(setup, etcd, "u", scaled(DELETED_BATCHES / 10) / divisor);
       case HISTORY -> setup.each(scaled(VERSIONS) / divisor, 256, version -> touch(etcd));
       case LEASES ->
           setup.each(LEASES / divisor, 256, number -> etcd.grant("", Duration.ofHours(1)));
@@ -134,20 +134,20 @@ final class Dataset {
    * A third each: before the first live key, as in a queue; between the others; as earlier holders
    * of the locks.
    */
-  private void putAndDelete(Setup setup, Protocol etcd, String tag, int keysPerBatch)
+  private void putAndDelete(Setup setup, Protocol etcd, String tag, int batches)
       throws IOException, InterruptedException {
     setup.each(
-        DELETED_BATCHES / divisor,
+        batches,
         32,
         batch -> {
           String place =
               switch (batch % 3) {
                 case 0 -> gap(0);
-                case 1 -> gap(1 + batch / 3 * divisor);
+                case 1 -> gap(1 + batch * (DELETED_BATCHES / 3) / batches);
                 default -> lock(batch / 3) + "/";
               };
           String prefix = place + tag + batch + ".";
-          return etcd.put(numbered(prefix, keysPerBatch), Dataset::value, Protocol.Lease.NONE)
+          return etcd.put(numbered(prefix, BATCH), Dataset::value, Protocol.Lease.NONE)
               .thenCompose(put -> etcd.delete(prefix, prefix + "z"));
         });
   }

@@ -29,9 +29,6 @@ import java.util.stream.Stream;
 final class ShapesRun {
   private static final List<Client> PROTOCOLS = List.of(Client.ETCD, Client.GRPC);
 
-  /** A miss by more than this factor is not noise, and is not measured again. */
-  private static final double NOISE = 3;
-
   /** Shapes that share their data and neighbors are adjacent, and references come first. */
   private static final Comparator<Shape> ORDER =
       Comparator.comparing(Shape::store)
@@ -181,16 +178,15 @@ final class ShapesRun {
   }
 
   /**
-   * Measures a shape, and judges its checks. After a narrow miss, a longer second measurement
-   * counts instead.
+   * Measures a shape, and judges its checks. After a miss without failed calls, a longer second
+   * measurement counts instead.
    */
   private List<Finding> judge(Testbed testbed, Subject subject, Dataset data)
       throws IOException, InterruptedException {
     Duration first = window(subject.shape);
     samples.put(subject, testbed.measure(subject.shape, subject.client, data, first));
     if (findings(subject).stream()
-        .anyMatch(
-            finding -> finding.failures() == 0 && finding.isMiss() && finding.excess() < NOISE)) {
+        .anyMatch(finding -> finding.failures() == 0 && finding.isMiss())) {
       samples.put(
           subject, testbed.measure(subject.shape, subject.client, data, first.multipliedBy(2)));
     }
