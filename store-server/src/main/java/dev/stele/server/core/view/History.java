@@ -59,11 +59,13 @@ public interface History {
    */
   default Change firstChange(Position latest, Position from) {
     Change change = required(latest);
-    if (change.previous().compareTo(from) >= 0) {
-      change = changeNear(change.key(), from).orElse(change);
-    }
-    while (change.previous().compareTo(from) >= 0) {
-      change = required(change.previous());
+    for (int steps = 0; change.previous().compareTo(from) >= 0; steps++) {
+      // Most walks end after one step, which costs less than the search.
+      Optional<Change> near = steps == 1 ? changeNear(change.key(), from) : Optional.empty();
+      Position previous = change.previous();
+      change =
+          near.filter(found -> found.at().compareTo(previous) <= 0)
+              .orElseGet(() -> required(previous));
     }
     return change;
   }
