@@ -53,7 +53,7 @@ public final class RenewalForwarder {
    */
   public static final Duration TIMEOUT = Duration.ofSeconds(4);
 
-  /** Renewals wait this long for others to share their batch. */
+  /** While a batch is in flight, renewals wait this long for others to share the next one. */
   private static final Duration GATHER = Duration.ofMillis(1);
 
   /** gRPC's demand is a count, which even the largest value would use up within weeks. */
@@ -96,7 +96,9 @@ public final class RenewalForwarder {
     serial.execute(
         () -> {
           queued.add(pending);
-          if (queued.size() == 1) {
+          if (upstream == null || upstream.batches.isEmpty()) {
+            send();
+          } else if (queued.size() == 1) {
             sendSoon();
           }
         });
@@ -124,6 +126,9 @@ public final class RenewalForwarder {
   }
 
   private void send() {
+    if (queued.isEmpty()) {
+      return;
+    }
     dropUnusableUpstream();
     if (upstream == null) {
       upstream = context.otherLeader().map(Upstream::new).orElse(null);

@@ -56,8 +56,8 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   private static final Duration RENEWAL_TIME = Duration.ofSeconds(3);
 
   /**
-   * Responses wait this long to be batched. That is safe for a holder: it measures the TTL from
-   * before it sent the renewal.
+   * The responses of an incomplete batch wait this long for the rest. That is safe for a holder: it
+   * measures the TTL from before it sent the renewal.
    */
   private static final Duration GATHER = Duration.ofMillis(2);
 
@@ -139,6 +139,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private long rightsSince;
 
     private boolean sendScheduled;
+    private boolean sendQueued;
     private boolean closed;
 
     KeepAliveStream(Source source, ResponseStream responses) {
@@ -288,6 +289,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     }
 
     private void answer(Batch batch, dev.stele.proto.v1.Renewal answer) {
+      boolean isComplete;
       synchronized (this) {
         if (closed) {
           return;
@@ -296,14 +298,20 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
           answered.add(batch);
         }
         batch.answers.add(answer);
-        if (sendScheduled) {
+        isComplete = batch.answers.size() == batch.unsent;
+        if (isComplete ? sendQueued : sendScheduled) {
           return;
         }
-        sendScheduled = true;
+        sendQueued |= isComplete;
+        sendScheduled |= !isComplete;
       }
       try {
-        ScheduledFuture<?> unused =
-            timer.schedule(this::send, GATHER.toNanos(), TimeUnit.NANOSECONDS);
+        if (isComplete) {
+          responses.connection().execute(this::send);
+        } else {
+          ScheduledFuture<?> unused =
+              timer.schedule(this::send, GATHER.toNanos(), TimeUnit.NANOSECONDS);
+        }
       } catch (RejectedExecutionException e) {
         end(notLeader("this node is stopping"));
       }
@@ -326,6 +334,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private void send() {
       synchronized (this) {
         sendScheduled = false;
+        sendQueued = false;
       }
       while (responses.isReady()) {
         Response response = next();
