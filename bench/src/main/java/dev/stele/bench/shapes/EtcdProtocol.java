@@ -176,9 +176,11 @@ final class EtcdProtocol implements Protocol {
 
   @Override
   public CompletableFuture<?> lock(String name, Lease owner, Consumer<Long> holding) {
-    return call(
+    return channels
+        .call(
             LockGrpc.getLockMethod(),
-            LockRequest.newBuilder().setName(bytes(name)).setLease(owner.id()).build())
+            LockRequest.newBuilder().setName(bytes(name)).setLease(owner.id()).build(),
+            Protocol.deadline(LOCK_WAIT))
         .thenCompose(
             locked -> {
               Protocol.verify(locked.getKey().startsWith(bytes(name + "/")), "a key of the lock");

@@ -171,7 +171,11 @@ final class NativeProtocol implements Protocol {
   }
 
   private CompletableFuture<Lease> acquire(AcquireLeaseRequest.Builder request, Duration ttl) {
-    return call(LeasesGrpc.getAcquireMethod(), request.setTtlMillis(ttl.toMillis()).build())
+    return channels
+        .call(
+            LeasesGrpc.getAcquireMethod(),
+            request.setTtlMillis(ttl.toMillis()).build(),
+            Protocol.deadline(timeout.plusMillis(request.getWaitMillis())))
         .thenApply(acquired -> new Lease(acquired.getName(), acquired.getToken()));
   }
 
@@ -205,7 +209,7 @@ final class NativeProtocol implements Protocol {
             AcquireLeaseRequest.newBuilder()
                 .setName(name)
                 .setHolder(owner.name())
-                .setWaitMillis(timeout.toMillis()),
+                .setWaitMillis(LOCK_WAIT.toMillis()),
             timeout)
         .thenCompose(
             held -> {

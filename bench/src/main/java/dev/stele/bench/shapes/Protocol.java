@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * ends within a timeout. Thread-safe and non-blocking.
  */
 interface Protocol {
+  /** How long a lock may be waited for. Up to 63 callers are ahead, each with calls of its own. */
+  Duration LOCK_WAIT = Duration.ofSeconds(30);
+
   /** What a range read returns. */
   enum Content {
     VALUES,
