@@ -225,10 +225,9 @@ final class NativeProtocol implements Protocol {
         CreateWatch.newBuilder()
             .setWatchId(id)
             .setSelector(WatchSelector.newBuilder().setPrefix(key(key)))
-            .setNow(true);
-    if (fromRevision != 0) {
+            .setFromRevision(fromRevision);
+    if (eventRevision != 0) {
       eventRevisions.put(id, eventRevision);
-      create.setFromRevision(fromRevision);
     }
     return Protocol.ask(watches, id, WatchRequest.newBuilder().setCreate(create).build(), timeout)
         .whenComplete(
