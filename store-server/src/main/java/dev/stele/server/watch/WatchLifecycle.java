@@ -274,12 +274,20 @@ final class WatchLifecycle {
       }
       watcher.retainMemory();
       watcher.stream().sink().memory().retain();
+      CompletableFuture<ReadIndex.Admission> admission =
+          context.readIndex().linearizable(context.ticker().nanos() + CONFIRM_TIME.toNanos());
+      if (admission.isDone()) {
+        confirmed(watcher, admission.join());
+        return;
+      }
+      watcher.stream().awaitConfirmation();
       CompletableFuture<Void> unused =
-          context
-              .readIndex()
-              .linearizable(context.ticker().nanos() + CONFIRM_TIME.toNanos())
-              .thenAccept(
-                  admission -> context.inbox().execute(() -> confirmed(watcher, admission)));
+          admission.thenAccept(late -> context.inbox().execute(() -> resume(watcher, late)));
+    }
+
+    private void resume(Watcher watcher, ReadIndex.Admission admission) {
+      confirmed(watcher, admission);
+      watcher.stream().confirmed();
     }
 
     private static boolean isForbidden(Watcher watcher) {

@@ -27,8 +27,8 @@ import java.util.concurrent.atomic.AtomicInteger;
  * watch thread ever waits for a watcher, so a watcher that stops reading does not affect the
  * others.
  *
- * <p>Other threads put their requests into an inbox. It is bounded: it holds at most one request of
- * each stream, and one result of the pool for each watch.
+ * <p>Other threads put their requests into an inbox. It is bounded: it holds a limited number of
+ * requests of each stream, and one result of the pool for each watch.
  */
 public final class WatchManager implements AutoCloseable {
   /** Tasks of the inbox that run before new revisions get a turn. */

@@ -28,6 +28,11 @@ public interface WatchSink {
     return false;
   }
 
+  /** Whether later requests must wait while the start of a watch is being confirmed. */
+  default boolean needsOrderedResponses() {
+    return false;
+  }
+
   /**
    * Whether the sink accepts messages without queueing many of them. When that changes to true,
    * {@link WatchStream#ready} is called.
@@ -51,7 +56,7 @@ public interface WatchSink {
     watchIds.forEach(id -> send(id, events));
   }
 
-  /** A request was handled, and the next one may come. */
+  /** The oldest request was handled. The sink must limit the requests that are not. */
   void taken();
 
   /** Ends the stream normally, after the last message. */

@@ -7,6 +7,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.StateStore;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -14,6 +15,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +40,11 @@ public final class WatchStream {
   private final Set<Watcher> waitingForPages = new LinkedHashSet<>();
   private final Set<Watcher> waitingForChanges = new LinkedHashSet<>();
   private final Set<Watcher> unmarked = new LinkedHashSet<>();
+  private final Queue<Runnable> requests = new ArrayDeque<>(0);
+
+  /** Whether the requests wait for the confirmation of a watch's start. */
+  private boolean paused;
+
   private int reads;
   private int pageReads;
   private boolean closed;
@@ -121,6 +128,11 @@ public final class WatchStream {
   /** Refuses an invalid request. */
   public void refuse(long watchId, WatchError problem) {
     take(() -> sink.send(watchId, new WatchMessage.Refused(problem)));
+  }
+
+  /** Does nothing, but is reported to {@link WatchSink#taken} in its turn. */
+  public void skip() {
+    take(() -> {});
   }
 
   /** Ends a watch. No event follows the response. */
@@ -286,10 +298,34 @@ public final class WatchStream {
         .execute(
             () -> {
               if (!closed) {
-                request.run();
-                sink.taken();
+                requests.add(request);
+                runRequests();
               }
             });
+  }
+
+  private void runRequests() {
+    while (!paused && !closed && !requests.isEmpty()) {
+      requests.remove().run();
+      if (!paused) {
+        sink.taken();
+      }
+    }
+  }
+
+  /**
+   * The current request is answered only after a confirmation, which ends in {@link #confirmed}.
+   */
+  void awaitConfirmation() {
+    paused = sink.needsOrderedResponses();
+  }
+
+  void confirmed() {
+    if (paused) {
+      paused = false;
+      sink.taken();
+      runRequests();
+    }
   }
 
   boolean isClosed() {

@@ -19,6 +19,7 @@ import dev.stele.server.port.Caller;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.RequestWindow;
 import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.watch.EventEncoder;
@@ -31,10 +32,12 @@ import dev.stele.server.watch.WatchSpec;
 import dev.stele.server.watch.WatchStream;
 import io.grpc.Status;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +62,10 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   private final Source source = CallRuntime.SOURCE.get();
   private final boolean needsLeader = CallRuntime.NEEDS_LEADER.get();
   private final ResponseStream responses;
+  private final RequestWindow window;
   private final WatchOutbox outbox;
+
+  /** Without the watches that are being cancelled, whose ids are free again. */
   private final Map<Long, Watch> byId = new HashMap<>();
 
   /** By the manager's ids, which are never reused: late messages of a cancelled watch find none. */
@@ -69,8 +75,11 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   private long nextId;
   private long lastNumber;
 
-  /** Pending steps before the next request is read. Create requests are answered in order. */
-  private int awaited;
+  /**
+   * For each request to the manager, what runs once it is handled. Clients match responses to
+   * requests by their order, so even a request that is refused here waits for its turn.
+   */
+  private final Queue<Runnable> afterHandled = new ArrayDeque<>(0);
 
   /**
    * @param id the client's watch id
@@ -100,6 +109,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
     this.headers = setup.headers();
     this.progressMillis = setup.progressInterval().toMillis();
     this.responses = responses;
+    window = new RequestWindow(responses);
     outbox = new WatchOutbox(responses, setup.runtime(), this::resume);
     stream = context.watches().open(this);
   }
@@ -112,26 +122,26 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   public void request(WatchRequest request) {
     // Not a confirmed revision: a put that the client sends right after this must not be missed.
     StoreMeta meta = context.store().meta();
-    outbox.enqueue(
-        () -> {
-          awaited++;
-          switch (request.getRequestUnionCase()) {
-            case CREATE_REQUEST -> create(request.getCreateRequest(), meta);
-            case CANCEL_REQUEST -> cancel(request.getCancelRequest().getWatchId());
-            case PROGRESS_REQUEST -> {
-              awaited++;
-              stream.progressOfAll();
-            }
-            case REQUESTUNION_NOT_SET -> {}
-          }
-          settled();
-        });
+    window.add(() -> outbox.enqueue(() -> handle(request, meta)));
   }
 
-  private void settled() {
-    if (--awaited == 0) {
-      responses.requestNext();
+  private void handle(WatchRequest request, StoreMeta meta) {
+    switch (request.getRequestUnionCase()) {
+      case CREATE_REQUEST -> create(request.getCreateRequest(), meta);
+      case CANCEL_REQUEST -> cancel(request.getCancelRequest().getWatchId());
+      case PROGRESS_REQUEST -> submit(stream::progressOfAll, () -> {});
+      case REQUESTUNION_NOT_SET -> submit(stream::skip, () -> {});
     }
+  }
+
+  /** Passes a client's request to the manager, and runs {@code then} once that has handled it. */
+  private void submit(Runnable request, Runnable then) {
+    afterHandled.add(
+        () -> {
+          then.run();
+          window.handled();
+        });
+    request.run();
   }
 
   private void create(WatchCreateRequest request, StoreMeta meta) {
@@ -142,7 +152,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
     KeyRange range = EtcdKeys.range(key, Bytes.wrap(request.getRangeEnd().toByteArray()));
     Optional<String> obstacle = obstacle(request, range);
     if (obstacle.isPresent()) {
-      refuse(obstacle.get());
+      submit(stream::skip, () -> refuse(obstacle.get()));
       return;
     }
     long start = request.getStartRevision() == 0 ? meta.revision() + 1 : request.getStartRevision();
@@ -151,8 +161,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
             id(request), ++lastNumber, start, request.getProgressNotify(), request.getFragment());
     byId.put(watch.id(), watch);
     byNumber.put(watch.number(), watch);
-    awaited += 2;
-    stream.create(spec(watch, range, request));
+    submit(() -> stream.create(spec(watch, range, request)), () -> {});
   }
 
   private Optional<String> obstacle(WatchCreateRequest request, KeyRange range) {
@@ -199,22 +208,31 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   }
 
   private void cancel(long id) {
-    Watch watch = byId.get(id);
-    if (watch != null) {
-      end(watch, canceled(watch));
+    Watch watch = byId.remove(id);
+    if (watch == null) {
+      submit(stream::skip, () -> {});
+      return;
     }
+    submit(
+        () -> stream.cancel(watch.number()),
+        () -> {
+          // Unless it was refused or has ended meanwhile.
+          if (byNumber.remove(watch.number()) != null) {
+            send(canceled(watch));
+          }
+        });
   }
 
   /** Ends a watch that the manager still has. */
   private void end(Watch watch, WatchResponse.Builder last) {
     forget(watch);
     send(last);
-    awaited++;
+    afterHandled.add(() -> {});
     stream.cancel(watch.number());
   }
 
   private void forget(Watch watch) {
-    byId.remove(watch.id());
+    byId.remove(watch.id(), watch);
     byNumber.remove(watch.number());
   }
 
@@ -232,6 +250,23 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   }
 
   private void pass(Watch watch, WatchMessage message) {
+    if (message instanceof WatchMessage.Created) {
+      send(created(watch));
+      if (watch.start() < compactRevision()) {
+        end(watch, compacted(watch));
+      }
+    } else if (message instanceof WatchMessage.Refused refused) {
+      forget(watch);
+      refused(watch, refused.problem());
+    } else if (message instanceof WatchMessage.Ended ended && ended.problem().isPresent()) {
+      forget(watch);
+      ended(watch, ended.problem().get());
+    } else if (watch.equals(byId.get(watch.id()))) {
+      deliver(watch, message);
+    }
+  }
+
+  private void deliver(Watch watch, WatchMessage message) {
     if (message instanceof WatchMessage.Events events) {
       outbox.send(headers.watchHeader(events.through()), watch.encodedId(), events.events());
     } else if (message instanceof WatchMessage.Large large) {
@@ -241,19 +276,6 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
       if (watch.progress() && progress.revision() <= revision()) {
         send(response(watch.id(), progress.revision()));
       }
-    } else if (message instanceof WatchMessage.Created) {
-      send(created(watch));
-      if (watch.start() < compactRevision()) {
-        end(watch, compacted(watch));
-      }
-      settled();
-    } else if (message instanceof WatchMessage.Refused refused) {
-      forget(watch);
-      refused(watch, refused.problem());
-      settled();
-    } else if (message instanceof WatchMessage.Ended ended) {
-      forget(watch);
-      ended.problem().ifPresent(why -> ended(watch, why));
     }
   }
 
@@ -355,6 +377,11 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   }
 
   @Override
+  public boolean needsOrderedResponses() {
+    return true;
+  }
+
+  @Override
   public boolean isReady() {
     return outbox.isReady();
   }
@@ -371,7 +398,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
 
   @Override
   public void taken() {
-    outbox.enqueue(this::settled);
+    outbox.enqueue(() -> afterHandled.remove().run());
   }
 
   @Override

@@ -36,7 +36,7 @@ final class WatchOutbox {
   private final Runnable onReady;
   private final SynchronizationContext serial;
 
-  /** Bounded, because a stream that is not ready gets neither events nor requests. */
+  /** Bounded, because a stream that is not ready gets no events and reads no requests. */
   private final Queue<Runnable> queued = new ArrayDeque<>(0);
 
   private volatile boolean busy;

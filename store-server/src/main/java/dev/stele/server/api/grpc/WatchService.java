@@ -26,6 +26,7 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.ErrorTable;
+import dev.stele.server.transport.call.RequestWindow;
 import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.transport.call.StreamCall.StreamMethod;
@@ -33,6 +34,7 @@ import dev.stele.server.watch.WatchError;
 import dev.stele.server.watch.WatchManager;
 import dev.stele.server.watch.WatchMessage;
 import dev.stele.server.watch.WatchSink;
+import dev.stele.server.watch.WatchSpec;
 import dev.stele.server.watch.WatchStream;
 import io.grpc.Context;
 import java.io.IOException;
@@ -69,13 +71,14 @@ public final class WatchService implements StreamMethod<WatchRequest> {
   }
 
   private final class Requests implements RequestListener<WatchRequest> {
-
+    private final RequestWindow window;
     private final WatchStream stream;
     private final boolean outlivesRequests = OUTLIVES_REQUESTS.get();
     private boolean checked;
 
     Requests(Principal caller, ResponseStream responses) {
-      stream = watches.open(new ResponseSink(caller, responses, header));
+      window = new RequestWindow(responses);
+      stream = watches.open(new ResponseSink(caller, responses, window, header));
     }
 
     @Override
@@ -86,31 +89,33 @@ public final class WatchService implements StreamMethod<WatchRequest> {
       }
       long watchId = watchId(request);
       try {
-        pass(request, watchId);
+        window.add(parse(request, watchId));
       } catch (RefusedException wrong) {
-        stream.refuse(watchId, problem(wrong.failure()));
+        window.add(() -> stream.refuse(watchId, problem(wrong.failure())));
       }
     }
 
-    private void pass(WatchRequest request, long watchId) {
-      switch (request.getRequestCase()) {
+    /** Returns what passes the request to the stream. */
+    private Runnable parse(WatchRequest request, long watchId) {
+      return switch (request.getRequestCase()) {
         case CREATE -> create(request.getCreate());
-        case CANCEL -> stream.cancel(watchId);
-        case PROGRESS -> stream.progress(watchId);
+        case CANCEL -> () -> stream.cancel(watchId);
+        case PROGRESS -> () -> stream.progress(watchId);
         case REPORT -> report(request.getReport());
         case REQUEST_NOT_SET ->
             throw new RefusedException(
                 Reason.INVALID_FIELD, "request", "request is empty or of an unknown type");
-      }
+      };
     }
 
-    private void create(CreateWatch create) {
-      stream.create(WatchParser.create(create));
+    private Runnable create(CreateWatch create) {
+      WatchSpec spec = WatchParser.create(create);
+      return () -> stream.create(spec);
     }
 
-    private void report(ReportApplied report) {
+    private Runnable report(ReportApplied report) {
       long revision = WatchParser.reported(report);
-      stream.report(report.getWatchId(), revision, report.getRefusal());
+      return () -> stream.report(report.getWatchId(), revision, report.getRefusal());
     }
 
     @Override
@@ -121,6 +126,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     @Override
     public void finished() {
+      window.flush();
       if (outlivesRequests) {
         stream.drain();
       } else {
@@ -130,12 +136,13 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     @Override
     public void expired() {
+      window.flush();
       stream.finish();
     }
 
     @Override
     public void closed() {
-
+      window.flush();
       stream.gone();
     }
   }
@@ -167,9 +174,12 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     private final Principal caller;
     private final ResponseStream responses;
+    private final RequestWindow window;
     private final SharedHeader header;
 
-    ResponseSink(Principal caller, ResponseStream responses, SharedHeader header) {
+    ResponseSink(
+        Principal caller, ResponseStream responses, RequestWindow window, SharedHeader header) {
+      this.window = window;
       this.caller = caller;
       this.responses = responses;
       this.header = header;
@@ -299,7 +309,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     @Override
     public void taken() {
-      responses.requestNext();
+      window.handled();
     }
 
     @Override

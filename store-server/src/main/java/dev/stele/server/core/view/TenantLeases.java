@@ -56,7 +56,7 @@ public final class TenantLeases {
     List<String> found = new ArrayList<>(1);
     for (int i = 0; i < added.size() && found.isEmpty(); i++) {
       String prefix = added.get(i);
-      view.scan(
+      view.scanFacts(
           Tenants.keysOf(prefix),
           row -> {
             if (row instanceof Fact fact) {

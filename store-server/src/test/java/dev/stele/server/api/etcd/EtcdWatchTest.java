@@ -17,8 +17,11 @@ import dev.stele.proto.etcd.WatchRequest;
 import dev.stele.proto.etcd.WatchResponse;
 import dev.stele.server.testing.LocalCluster;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -107,6 +110,41 @@ final class EtcdWatchTest {
             "-1 etcdserver: mvcc: required revision has been compacted",
             "-1 rpc error: code = InvalidArgument desc = etcdserver: request is too large",
             "2");
+  }
+
+  @Test
+  void pipelinedRequestsAreAnsweredInTheirOrder() throws InterruptedException {
+    Random random = new Random(1);
+    Set<Long> active = new HashSet<>();
+    List<String> expected = new ArrayList<>();
+    for (int i = 0; i < 1_000; i++) {
+      long id = 1L + random.nextInt(8);
+      if (random.nextBoolean()) {
+        stream.send(createWatch(prefix("order/").setWatchId(id)));
+        expected.add(active.add(id) ? id + " created" : "-1 created canceled");
+      } else {
+        stream.send(cancel(id));
+        if (active.remove(id)) {
+          expected.add(id + " canceled");
+        }
+      }
+    }
+    for (String each : expected) {
+      WatchResponse next = stream.next();
+      assertThat(
+              next.getWatchId()
+                  + (next.getCreated() ? " created" : "")
+                  + (next.getCanceled() ? " canceled" : ""))
+          .isEqualTo(each);
+    }
+    created(prefix("order/").setWatchId(9));
+    active.add(9L);
+    etcd.put("order/a", "1");
+    while (!active.isEmpty()) {
+      WatchResponse next = stream.next();
+      assertThat(events(next)).containsExactly("PUT order/a=1");
+      assertThat(active.remove(next.getWatchId())).isTrue();
+    }
   }
 
   @Test

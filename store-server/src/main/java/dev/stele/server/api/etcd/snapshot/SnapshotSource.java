@@ -80,7 +80,7 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
       origin = Optional.of(SteleOrigin.of(first, mayReadPermissions));
     }
     revision = first.meta().revision();
-    first.scan(EtcdKeys.LEASES, this::addLease);
+    first.scanFacts(EtcdKeys.LEASES, this::addLease);
     isWholeStore = first.meta().usage().byKind().entrySet().stream().allMatch(this::isSaved);
     List<EtcdHead> page = new ArrayList<>();
     KeyRange rest = EtcdKeys.ALL;
