@@ -304,13 +304,12 @@ final class MemTables {
       boolean more = deletes.size() == maxDeletes;
       Position reclaimed = more ? deletes.get(maxDeletes - 1).modified() : Position.endOf(through);
       pruner.write(deletes, reclaimed);
-      if (!more) {
-        base.segments().reclaimed(through);
-      }
+      // Only the last step pays for joining, but each snapshot needs a cache of its own.
+      SegmentCache segments =
+          more ? base.segments().after(List.of()) : base.segments().reclaimed(through);
       // Take a new snapshot, or an idle store would keep the deleted rows in its files.
       put(
-          new BaseSnapshot(
-              database, base.applied(), base.floor(), reclaimed, base.segments(), open),
+          new BaseSnapshot(database, base.applied(), base.floor(), reclaimed, segments, open),
           current.sealed());
       return more;
     }

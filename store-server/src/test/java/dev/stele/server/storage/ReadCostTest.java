@@ -132,6 +132,54 @@ final class ReadCostTest {
     assertThat(store.segmentBytes()).isLessThan(before / 10);
   }
 
+  /** Each step reads as etcd's protocol does for a limit of 1: the first key, then a count. */
+  @ParameterizedTest
+  @ValueSource(ints = {7, 20, 50})
+  void aQueueWithABacklogCostsTheSameAsItAges(int step) {
+    int backlog = 300;
+    put(0, backlog, n -> true);
+    for (int n = 0; n < 100 * step; n += step) {
+      put(n + backlog, n + backlog + step, any -> true);
+      delete(n, n + step);
+      store.writeBack();
+      try (StateStore.Snapshot view = store.snapshot()) {
+        Key first = firstKey(view);
+        assertThat(first).isEqualTo(key(n + step));
+        assertThat(now(view).count(EtcdKeys.ALL.after(first))).isEqualTo(backlog - 1);
+      }
+    }
+
+    assertThat(rowsRead(ReadCostTest::firstKey)).isLessThan(SegmentScan.SEGMENT_FACTS);
+    compact();
+    assertThat(store.segmentBytes()).isLessThan(2_000);
+  }
+
+  private static Key firstKey(StateStore.Snapshot view) {
+    return FactPage.read(view, EtcdKeys.ALL, 1, false).facts().get(0).key();
+  }
+
+  /** A response in flight reads below the floor. */
+  @ParameterizedTest
+  @ValueSource(ints = {60, KEYS})
+  void aSnapshotKeepsTheDeletedKeysThatAreReclaimedWhileItIsOpen(int deletes) {
+    put(0, 100, n -> true);
+    long revision = store.meta().revision();
+    delete(0, 100);
+    long floor = store.meta().revision();
+    put(100, 101, n -> true);
+    writer.apply(new Compact(floor));
+    store.writeBack();
+
+    try (StateStore.Snapshot older = store.snapshot()) {
+      assertThat(store.reclaim(floor, deletes)).isEqualTo(deletes < 100);
+      try (StateStore.Snapshot newer = store.snapshot()) {
+        assertThat(now(newer).count(EtcdKeys.ALL)).isEqualTo(1);
+      }
+
+      assertThat(at(older, revision).count(EtcdKeys.ALL)).isEqualTo(100);
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aPastReadSkipsLaterVersions(boolean recreated) {

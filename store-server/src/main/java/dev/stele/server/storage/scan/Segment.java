@@ -135,7 +135,9 @@ final class Segment {
   /** The segment after a change of one of its keys. Null if it has to be scanned again. */
   @Nullable Segment after(Change change) {
     int added = change instanceof Change.Put put ? (put.creates() ? 1 : 0) : -1;
-    if (added != 0 && (isSparse() || churn >= Math.max(CHURN_MIN, facts / 2))) {
+    // Without this rule, a small segment would stay dense after all its facts have been deleted.
+    boolean isDrained = added < 0 && churn + 1 >= facts - 1;
+    if (isDrained || (added != 0 && (isSparse() || churn >= Math.max(CHURN_MIN, facts / 2)))) {
       return null;
     }
     long revision = change.at().revision();

@@ -113,16 +113,19 @@ public final class SegmentCache {
   }
 
   /**
-   * Joins the ranges that have nothing but tombstones through {@code revision}, which no read needs
-   * any more. Otherwise a queue would leave segments behind for as long as it runs.
+   * The cache for the snapshot that lacks the tombstones through {@code revision}. It is a new one,
+   * because what scans find there would hide those tombstones from earlier snapshots.
+   *
+   * <p>It joins the ranges that have nothing but such tombstones. Otherwise a queue would leave
+   * segments behind for as long as it runs.
    */
-  public synchronized void reclaimed(long revision) {
-    segments =
+  public SegmentCache reclaimed(long revision) {
+    Segment[] all =
         join(
             segments,
             segment -> segment.facts == 0 && segment.listsAllAfter(revision),
             Integer.MAX_VALUE);
-    heapBytes = heapBytes(segments);
+    return new SegmentCache(maxBytes, all, heapBytes(all));
   }
 
   /** Joins up to {@code most} adjacent segments that are {@code joinable} into one. */

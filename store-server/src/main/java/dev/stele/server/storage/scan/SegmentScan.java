@@ -212,7 +212,10 @@ public final class SegmentScan<T> {
 
     private void close(Bytes to) {
       long dead = dead();
-      boolean isSparse = dead >= MIN_ROWS + (long) ROWS_PER_LOOKUP * facts.size();
+      // A few deleted keys between segments would cost each scan an iterator, and prevent joins.
+      boolean isSparse =
+          (followsSegment && facts.isEmpty())
+              || dead >= MIN_ROWS + (long) ROWS_PER_LOOKUP * facts.size();
       followsSegment = isSparse || (counts && (followsSegment || dead + facts.size() >= MIN_ROWS));
       if (followsSegment) {
         Segment segment =
