@@ -80,7 +80,7 @@ final class LargeResponses {
   }
 
   /** Without plenty of memory, the keys are read again when the client is ready for them. */
-  private static Reservation reservePreloaded(Call call, Encoding response) {
+  static Reservation reservePreloaded(Call call, Encoding response) {
     long bytes = Encoding.preloadedBytes(response.parts());
     Reservation reserved =
         bytes > 0 && call.memory().fits(Purpose.RESPONSE, PRELOAD_FREE_BYTES)
