@@ -31,10 +31,13 @@ import org.jspecify.annotations.Nullable;
 public final class RequestLayer implements AutoCloseable {
   private static final Duration LOOK_EVERY = Duration.ofMillis(50);
 
+  /** This many callers can run long scans without waiting for each other. */
+  private static final int LONG_READERS = 3;
+
   private final ServerContext context;
   private final ThreadPoolExecutor readers;
   private final ThreadPoolExecutor pageReaders;
-  private final ThreadPoolExecutor longReaders = pool("stele-long-reader-", 1);
+  private final ThreadPoolExecutor longReaders = pool("stele-long-reader-", LONG_READERS);
   private final ThreadPoolExecutor checker = pool("stele-checker-", 1);
   private final ScheduledThreadPoolExecutor timer =
       new ScheduledThreadPoolExecutor(1, daemons("stele-leader-retry-"));

@@ -149,6 +149,19 @@ final class RoutingTest {
   }
 
   @Test
+  void oneCallersScansOccupyOneThread() {
+    List<Runnable> threads = new ArrayList<>();
+    List<Integer> served = new ArrayList<>();
+    ScanExecutor scans = new ScanExecutor(threads::add, nanos::get);
+    List.of(1, 2, 3).forEach(scan -> scans.execute("heavy", () -> served.add(scan)));
+
+    assertThat(threads).hasSize(1);
+    threads.get(0).run();
+    assertThat(served).containsExactly(1, 2, 3);
+    assertThat(scans.hasWaiting()).isFalse();
+  }
+
+  @Test
   void oneCallersScansDoNotDelayAnothersSmallRanges() {
     List<Runnable> threads = new ArrayList<>();
     List<String> served = new ArrayList<>();

@@ -15,6 +15,7 @@ import dev.stele.proto.etcd.TxnResponse;
 import dev.stele.server.core.command.EtcdOutcome;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.transport.call.ChunkedResponse;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -122,8 +123,12 @@ final class ResponseEncoder {
     if (snapshot == null) {
       throw new IllegalStateException("a response with keys needs a snapshot");
     }
-    List<? extends Encoding.Part> parts =
-        selection.select(snapshot, position, field, readyBytes - retainedBytes - preloadedBytes);
+    // Single keys that are encoded at once cannot be unloaded if memory runs short.
+    long roomBytes =
+        retainedBytes > ChunkedResponse.USUAL_BYTES
+            ? 0
+            : readyBytes - retainedBytes - preloadedBytes;
+    List<? extends Encoding.Part> parts = selection.select(snapshot, position, field, roomBytes);
     preloadedBytes += Encoding.preloadedBytes(parts);
     for (Encoding.Part part : parts) {
       retainedBytes += part.retainedBytes();
