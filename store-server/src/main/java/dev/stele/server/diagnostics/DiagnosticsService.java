@@ -19,6 +19,7 @@ import dev.stele.proto.v1.TimelinePoint;
 import dev.stele.proto.v1.TimelineRequest;
 import dev.stele.proto.v1.TimelineResponse;
 import dev.stele.server.api.grpc.ResponseHeaders;
+import dev.stele.server.common.SingleFlight;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Share;

@@ -10,6 +10,7 @@ import dev.stele.proto.v1.InspectResponse;
 import dev.stele.proto.v1.MissingNode;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.api.grpc.ResponseHeaders;
+import dev.stele.server.common.SingleFlight;
 import dev.stele.server.peer.NodeStatusReader;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.proto.v1.ClientsResponse;
 import dev.stele.proto.v1.ConnectedClient;
 import dev.stele.proto.v1.DumpFile;
+import dev.stele.server.common.SingleFlight;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

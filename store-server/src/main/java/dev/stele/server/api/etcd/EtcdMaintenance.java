@@ -15,7 +15,7 @@ import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.proto.etcd.StatusResponse;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.NodeStatus;
-import dev.stele.server.core.auth.Share;
+import dev.stele.server.common.SingleFlight;
 import dev.stele.server.core.command.EtcdRefusal;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.EtcdRevisions;
@@ -32,7 +32,6 @@ import dev.stele.server.request.AdminLog;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.LeaderCall.Repeat;
 import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.request.RequestLayer;
@@ -46,9 +45,6 @@ import java.util.stream.Stream;
 
 /** Serves etcd's Maintenance service. */
 final class EtcdMaintenance {
-  /** Maximum Alarm calls in flight: each queries all nodes. */
-  private static final int ALARM_MAX_CALLS = 64;
-
   private static final ReadConsistency LOCAL = new ReadConsistency.Local();
 
   private final RequestLayer requests;
@@ -56,7 +52,9 @@ final class EtcdMaintenance {
   private final EtcdHeaders headers;
   private final NodeStatusReader statuses;
   private final EtcdLeader.Operation<MoveLeaderRequest, MoveLeaderResponse> transfers;
-  private final InFlightLimit alarmCalls = new InFlightLimit(ALARM_MAX_CALLS);
+
+  /** Concurrent Alarm calls share one query of all nodes. */
+  private final SingleFlight<List<AlarmMember>> raised = new SingleFlight<>(this::askNodes);
 
   EtcdMaintenance(
       RequestLayer requests, EtcdHeaders headers, EtcdLeader leader, NodeStatusReader statuses) {
@@ -123,29 +121,30 @@ final class EtcdMaintenance {
               Status.Code.UNIMPLEMENTED,
               "stele: alarms cannot be raised by hand"));
     }
-    Share share = context.share(call.caller());
-    if (!alarmCalls.tryTake(share)) {
-      return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
-    }
+    AlarmType wanted = request.getAlarm();
+    return raised
+        .get()
+        .thenApply(
+            all -> {
+              AlarmResponse.Builder response =
+                  AlarmResponse.newBuilder().setHeader(headers.current());
+              all.stream()
+                  .filter(alarm -> wanted == AlarmType.NONE || alarm.getAlarm() == wanted)
+                  .forEach(response::addAlarms);
+              return new CallResult.Given<>(response.build());
+            });
+  }
+
+  private CompletableFuture<List<AlarmMember>> askNodes() {
     List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
         context.nodes().stream().map(statuses::read).toList();
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-        .<CallResult<AlarmResponse>>thenApply(
-            all -> new CallResult.Given<>(alarms(asked, request.getAlarm())))
-        .whenComplete((result, thrown) -> alarmCalls.giveBack(share));
-  }
-
-  private AlarmResponse alarms(
-      List<CompletableFuture<PeerAnswer<NodeResponse>>> answers, AlarmType wanted) {
-    return AlarmResponse.newBuilder()
-        .setHeader(headers.current())
-        .addAllAlarms(
-            answers.stream()
-                .flatMap(answer -> answer.join().response().stream())
-                .flatMap(node -> alarms(node.getStatus()))
-                .filter(alarm -> wanted == AlarmType.NONE || alarm.getAlarm() == wanted)
-                .toList())
-        .build();
+        .thenApply(
+            all ->
+                asked.stream()
+                    .flatMap(answer -> answer.join().response().stream())
+                    .flatMap(node -> alarms(node.getStatus()))
+                    .toList());
   }
 
   private static Stream<AlarmMember> alarms(NodeStatus node) {

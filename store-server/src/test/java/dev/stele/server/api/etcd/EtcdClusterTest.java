@@ -7,6 +7,7 @@ import static dev.stele.server.api.etcd.EtcdStubs.refusal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.proto.etcd.AlarmRequest;
+import dev.stele.proto.etcd.AlarmResponse;
 import dev.stele.proto.etcd.AlarmType;
 import dev.stele.proto.etcd.HashKVRequest;
 import dev.stele.proto.etcd.KVGrpc;
@@ -30,8 +31,10 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
@@ -219,6 +222,20 @@ final class EtcdClusterTest {
     assertThat(status.getDbSizeInUse()).isEqualTo(size);
     assertThat(status.getDbSizeQuota()).isEqualTo(4L << 30);
     assertThat(status.getStorageVersion()).isEqualTo("3.6.0");
+  }
+
+  @Test
+  void manyAlarmCallsAtOnceAreAllServed() throws Exception {
+    MaintenanceGrpc.MaintenanceFutureStub maintenance =
+        MaintenanceGrpc.newFutureStub(nodes.get(0).maintenance().getChannel())
+            .withDeadlineAfter(1, TimeUnit.MINUTES);
+    List<Future<AlarmResponse>> calls = new ArrayList<>();
+    for (int i = 0; i < 500; i++) {
+      calls.add(maintenance.alarm(AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build()));
+    }
+    for (Future<AlarmResponse> call : calls) {
+      assertThat(call.get().getAlarmsList()).isEmpty();
+    }
   }
 
   @Test

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.diagnostics;
+package dev.stele.server.common;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Lets concurrent callers share one run of a task, so that its cost is bounded. Thread-safe. */
-final class SingleFlight<T> {
+public final class SingleFlight<T> {
   private final Supplier<CompletableFuture<T>> task;
   private @Nullable CompletableFuture<T> running;
 
-  SingleFlight(Supplier<CompletableFuture<T>> task) {
+  public SingleFlight(Supplier<CompletableFuture<T>> task) {
     this.task = task;
   }
 
   /** The result of the run in progress, or of a new one. */
-  CompletableFuture<T> get() {
+  public CompletableFuture<T> get() {
     CompletableFuture<Boolean> start = new CompletableFuture<>();
     CompletableFuture<T> result;
     synchronized (this) {
