@@ -24,6 +24,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -95,13 +97,18 @@ final class PipelineForwardTest {
 
   /** Returns the deadline of each proposal, and holds back the decision of the last. */
   private List<Long> decideAllBut(int last, CompletableFuture<Void> released) {
+    AtomicInteger proposals = new AtomicInteger();
+    return decideAllBut(command -> proposals.incrementAndGet() == last, released);
+  }
+
+  private List<Long> decideAllBut(Predicate<Object> held, CompletableFuture<Void> released) {
     List<Long> deadlines = new CopyOnWriteArrayList<>();
     CommandLog log = leader.log;
     leader.log =
         (command, deadline) -> {
           deadlines.add(deadline);
           CompletableFuture<Proposal> decided = log.propose(command, deadline);
-          return deadlines.size() == last ? released.thenCompose(done -> decided) : decided;
+          return held.test(command) ? released.thenCompose(done -> decided) : decided;
         };
     return deadlines;
   }
@@ -110,7 +117,9 @@ final class PipelineForwardTest {
   void batchedWritesKeepTheirOwnDeadlinesAndResults() {
     raiseLevel();
     CompletableFuture<Void> released = new CompletableFuture<>();
-    List<Long> deadlines = decideAllBut(4, released);
+    // Writes with very different deadlines are forwarded apart, and may arrive in any order.
+    List<Long> deadlines =
+        decideAllBut(command -> command.toString().contains("desired/c"), released);
 
     stream.send(
         put(1, Requests.put("desired/a")).toBuilder().setTimeoutMillis(50_001).build(),
@@ -123,7 +132,8 @@ final class PipelineForwardTest {
     Map<Long, ExchangeCall.Told> answers = answers(3);
     released.complete(null);
 
-    assertThat(deadlines.get(1) - deadlines.get(0)).isEqualTo(1_000_000);
+    assertThat(answers).containsOnlyKeys(1L, 2L, 3L);
+    assertThat(deadlines).anyMatch(first -> deadlines.contains(first + 1_000_000));
     assertThat(answers.get(1L).answer().getPut().getRevision()).isPositive();
     Refused alone =
         Refused.by(() -> leader.facts().put(Requests.put("desired/a").setIfAbsent(true).build()));
