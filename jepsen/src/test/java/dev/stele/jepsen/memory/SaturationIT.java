@@ -12,6 +12,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -43,6 +44,9 @@ final class SaturationIT {
   private static final long POOL_BYTES = ((long) HEAP_MIB << 20) / 3;
   private static final int MIN_WAVE_MILLIS = 4_000;
   private static final int MAX_WAVE_MILLIS = 16_000;
+
+  /** A call waits for memory for at most 30 s. The rest is for sending it on a busy machine. */
+  private static final Duration REJECTED_WITHIN = Duration.ofSeconds(40);
 
   @TempDir Path directory;
   private final Clients clients = new Clients();
@@ -102,7 +106,7 @@ final class SaturationIT {
   }
 
   @Test
-  void sixHundredLargePutsSucceedOrAreRefusedBeforeTheirDeadline() throws Exception {
+  void sixHundredLargePutsSucceedOrAreRefusedAfterABoundedWait() throws Exception {
     List<Call.Request> puts =
         IntStream.range(0, 6)
             .mapToObj(i -> "key: 'large-put/%s' value: '~%s'".formatted(i, (1 << 20) + i * 104_000))
@@ -122,9 +126,18 @@ final class SaturationIT {
                         ports.get(i % 3), Endpoint.Listener.ETCD, false, Behavior.NORMAL))
             .toList();
     long start = System.nanoTime();
+    Function<String, String> timed =
+        outcome ->
+            outcome.equals(Call.OK) || System.nanoTime() - start < REJECTED_WITHIN.toNanos()
+                ? outcome
+                : outcome + ", late";
     IntStream.range(0, 600)
         .mapToObj(i -> connections.get(i % connections.size()).send(puts.get(i % puts.size())))
-        .map(call -> call.outcome.copy().completeOnTimeout("no response", 70, TimeUnit.SECONDS))
+        .map(
+            call ->
+                call.outcome
+                    .thenApply(timed)
+                    .completeOnTimeout("no response", 70, TimeUnit.SECONDS))
         .toList()
         .forEach(outcome -> outcomes.merge(outcome.join(), 1L, Long::sum));
     System.out.printf(
