@@ -79,7 +79,7 @@ api:
   # STELE_API_LISTEN: host:port to listen on; port 0 picks a free port
   listen: 127.0.0.1:7400
 
-  # The maximum number of client connections, excluding peers. 0: one per 64 KiB of heap, at least
+  # The maximum number of client connections, excluding peers. 0: one per 24 KiB of heap, at least
   # 1024.
   # STELE_API_MAX_CONNECTIONS: an integer from 0 to 65536
   max-connections: 0

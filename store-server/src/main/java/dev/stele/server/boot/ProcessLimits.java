@@ -29,6 +29,9 @@ record ProcessLimits(long openFiles, long heapBytes, long directBytes, long memo
   /** The direct buffers of the Raft log and of the connections between nodes. */
   private static final long RAFT_DIRECT_BYTES = 32L << 20;
 
+  /** The leader's copies of 100,000 lease names of the greatest length. */
+  private static final long LEASE_NAMES_BYTES = 49L << 20;
+
   /** Code, classes, stacks and the garbage collector's tables. */
   private static final long JVM_BYTES = 128L << 20;
 
@@ -73,10 +76,7 @@ record ProcessLimits(long openFiles, long heapBytes, long directBytes, long memo
           "the limit of open files must be at least %s, but is %s. Raise it with `ulimit -n` or LimitNOFILE"
               .formatted(MIN_OPEN_FILES, openFiles));
     }
-    long cacheRoom =
-        Math.max(
-            SMALL_CACHE_BYTES,
-            directBytes - new HeapShares(heapBytes).clients() - RAFT_DIRECT_BYTES);
+    long cacheRoom = cacheRoom(new HeapShares(heapBytes).clients());
     if (storage.rowCacheBytes() > cacheRoom) {
       return Optional.of(
           ("storage.row-cache is %s MiB, but only %s MiB of the JVM's direct memory are free for it."
@@ -97,8 +97,22 @@ record ProcessLimits(long openFiles, long heapBytes, long directBytes, long memo
               .formatted(
                   openFiles, allowed, wantedConnections, wantedConnections + RESERVED_FILES));
     }
+    HeapShares shares = new HeapShares(heapBytes);
+    long cacheRoom = cacheRoom(shares.clients() + shares.moreConnections() + LEASE_NAMES_BYTES);
+    if (storage.rowCacheBytes() > cacheRoom) {
+      warnings.add(
+          ("storage.row-cache is %s MiB, but thousands of connections and leases may leave only %s"
+                  + " MiB of the JVM's direct memory for it. Lower it, or raise STELE_SERVER_HEAP or"
+                  + " -XX:MaxDirectMemorySize")
+              .formatted(storage.rowCacheBytes() >> 20, cacheRoom >> 20));
+    }
     memoryShortage(storage, JVM_BYTES).ifPresent(warnings::add);
     return warnings;
+  }
+
+  /** The direct memory that Raft and {@code otherBytes} leave for the row cache. */
+  private long cacheRoom(long otherBytes) {
+    return Math.max(SMALL_CACHE_BYTES, directBytes - RAFT_DIRECT_BYTES - otherBytes);
   }
 
   private Optional<String> memoryShortage(StoreConfig.Storage storage, long extraBytes) {

@@ -326,7 +326,7 @@ public final class MemoryBudget {
     return clients.limit + clients.extension();
   }
 
-  /** While {@code on}, clients get only connections and small calls. */
+  /** While {@code on}, clients get only small calls, and connections that need no extension. */
   synchronized void shed(boolean on) {
     clients.shedding = on;
   }

@@ -26,7 +26,7 @@ final class Pool {
 
   long used;
 
-  /** While true, only connections and small reservations are admitted. */
+  /** While true, only small reservations are admitted, and connections that need no extension. */
   boolean shedding;
 
   /** What one purpose holds. */
@@ -59,7 +59,8 @@ final class Pool {
   }
 
   private long connectionsCapacity() {
-    return longLivedLimit - lasting.used;
+    // The extra memory is the garbage collector's headroom, which a full heap no longer has.
+    return longLivedLimit - (shedding ? extra : 0) - lasting.used;
   }
 
   private long lastingCapacity() {
@@ -75,14 +76,17 @@ final class Pool {
   }
 
   private long largeCapacity(Lane other) {
-    long left = leftForCalls();
-    return shedding ? 0 : Math.min(left / 4 * 3, left / 8 * 7 - other.used);
+    long room = leftForLarge();
+    return shedding ? 0 : Math.min(room / 7 * 6, room - other.used);
   }
 
   /** The largest reservation that fits once all calls have ended. */
   long largestFitting() {
-    long left = leftForCalls();
-    return Math.min(left / 4 * 3, left - limit / 8) / 5 * 4;
+    return leftForLarge() / 7 * 6 / 5 * 4;
+  }
+
+  private long leftForLarge() {
+    return leftForCalls() - limit / 8;
   }
 
   private long leftForCalls() {

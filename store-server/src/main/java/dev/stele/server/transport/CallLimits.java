@@ -14,7 +14,13 @@ public final class CallLimits {
   /** A call whose client reads nothing for this long is aborted if other calls need memory. */
   public static final Duration STALL_TIME = Duration.ofSeconds(5);
 
-  /** How long a client may send nothing of a request that is due. */
+  /**
+   * How long a client may pause within a request while memory is plentiful. A garbage collection or
+   * a busy machine can stop it for many seconds, and the cut would fail all calls of its pipeline.
+   */
+  public static final Duration PAUSE_TIME = Duration.ofSeconds(60);
+
+  /** How long a client may otherwise send nothing of a request that is due. */
   public static final Duration REQUEST_TIME = Duration.ofSeconds(10);
 
   /**

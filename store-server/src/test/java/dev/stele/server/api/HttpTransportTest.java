@@ -186,13 +186,14 @@ final class HttpTransportTest {
     return other;
   }
 
-  /** Sends the start of a put in two parts, each followed by a pause of nearly the timeout. */
-  private void trickle(FrameClient client, int stream, byte[] request) throws IOException {
+  /** Sends the start of a put in two parts, each followed by {@code pause}. */
+  private void trickle(FrameClient client, int stream, byte[] request, Duration pause)
+      throws IOException {
     client.write(call(stream, PUT));
     for (int i = 0; i < 2; i++) {
       client.write(frame(DATA, 0, stream, Arrays.copyOfRange(request, 6 * i, 6 * i + 6)));
       client.sync();
-      pass(CallLimits.REQUEST_TIME.minusMillis(1));
+      pass(pause);
     }
   }
 
@@ -202,7 +203,7 @@ final class HttpTransportTest {
     try (FrameClient client = new FrameClient(port)) {
       // A silent call, whose end shows that the connection's timer has run.
       client.write(call(1, PUT));
-      trickle(client, 3, request);
+      trickle(client, 3, request, CallLimits.REQUEST_TIME.multipliedBy(3).dividedBy(2));
       assertThat(client.next(HEADERS).stream()).isEqualTo(1);
       client.write(frame(DATA, END_STREAM, 3, Arrays.copyOfRange(request, 12, request.length)));
       assertThat(client.next(DATA).stream()).isEqualTo(3);
@@ -214,19 +215,19 @@ final class HttpTransportTest {
   void aTrickleIsCutWhileOthersNeedMemory() throws IOException {
     try (Account other = contend();
         FrameClient client = new FrameClient(port)) {
-      trickle(client, 1, prefixed(new byte[100_000]));
+      trickle(client, 1, prefixed(new byte[100_000]), CallLimits.REQUEST_TIME.minusMillis(1));
       assertThat(client.next(HEADERS).flags() & END_STREAM).isEqualTo(END_STREAM);
     }
   }
 
   @Test
-  void aHalfSentRequestOfAStreamCountsAndIsCutAfterTenSeconds() throws IOException {
+  void aHalfSentRequestOfAStreamCountsAndIsCutAfterAMinute() throws IOException {
     try (FrameClient client = new FrameClient(port)) {
       client.write(call(1, WATCH));
       client.write(frame(DATA, 0, 1, Arrays.copyOf(prefixed(new byte[2_000]), 1_005)));
       await().atMost(PATIENCE).until(() -> node.memory().clientBytes(Purpose.REQUEST) >= 2_000);
       client.sync();
-      pass(CallLimits.REQUEST_TIME);
+      pass(CallLimits.PAUSE_TIME);
       assertThat(client.next(HEADERS).flags() & END_STREAM).isEqualTo(END_STREAM);
       awaitGauge("stele.api.request.bytes", 0);
       awaitGauge("stele.api.calls", 0);

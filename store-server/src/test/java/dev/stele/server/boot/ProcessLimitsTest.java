@@ -48,6 +48,16 @@ final class ProcessLimitsTest {
         .contains("Lower STELE_SERVER_HEAP (256 MiB)");
   }
 
+  @Test
+  void aRowCacheThatCompetesWithConnectionsAndLeaseNamesIsAWarning() {
+    StoreConfig.Storage storage = with("storage.row-cache", "64MiB");
+    assertThat(limits(65_536, 1_024).refusal(storage)).isEmpty();
+    assertThat(limits(65_536, 1_024).warnings(storage, 1))
+        .singleElement()
+        .asString()
+        .contains("storage.row-cache is 64 MiB", "only 47 MiB");
+  }
+
   @ParameterizedTest
   @CsvSource({"storage.row-cache,1GiB", "storage.block-cache,64GiB", "storage.write-buffer,4GiB"})
   void aMemorySettingAtItsMaximumIsNamedUnlessItFits(String key, String maximum) {

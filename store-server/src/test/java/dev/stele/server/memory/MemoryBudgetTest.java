@@ -111,6 +111,41 @@ final class MemoryBudgetTest {
   }
 
   @Test
+  void slowReadersLeaveRoomForPutsHoweverManyClientsAreConnected() {
+    for (int connections = 0; connections <= 12_000; connections += 2_000) {
+      MemoryBudget own = connected(connections);
+      for (int i = 0; i < 1_000; i++) {
+        own.open("slow" + i).tryReserve(Purpose.RESPONSE, 100 << 10);
+      }
+      assertThat(own.open("writer").fits(Purpose.REQUEST, MIB))
+          .as("a put of 256 KiB beside %s connections", connections)
+          .isTrue();
+    }
+  }
+
+  @Test
+  void connectionsDoNotExtendThePoolWhileTheHeapIsFull() {
+    MemoryBudget few = connected(4_000);
+    MemoryBudget many = connected(9_000);
+    few.shed(true);
+    many.shed(true);
+    assertThat(few.open("new").fits(Purpose.CONNECTION, 8 << 10)).isTrue();
+    assertThat(many.open("new").fits(Purpose.CONNECTION, 8 << 10)).isFalse();
+    assertThat(many.open("old").fits(Purpose.CALL, 4 << 10)).isTrue();
+
+    many.shed(false);
+    assertThat(many.open("new").fits(Purpose.CONNECTION, 8 << 10)).isTrue();
+  }
+
+  private MemoryBudget connected(int connections) {
+    MemoryBudget own = new MemoryBudget(HEAP, nanos::get);
+    for (int i = 0; i < connections; i++) {
+      assertThat(own.open("connection" + i).tryReserve(Purpose.CONNECTION, 8 << 10)).isNotNull();
+    }
+    return own;
+  }
+
+  @Test
   void threeThousandJavaClientsLeaveRoomForTheLargestUsualPut() {
     for (int i = 0; i < 9_000; i++) {
       Account connection = budget.open("connection" + i);

@@ -172,7 +172,7 @@ public final class Settings {
           "api.max-connections",
           number(0, ApiSettings.CONNECTIONS_MAX),
           0,
-          "The maximum number of client connections, excluding peers. 0: one per 64 KiB of"
+          "The maximum number of client connections, excluding peers. 0: one per 24 KiB of"
               + " heap, at least 1024.");
 
   static final Setting<Endpoint> RAFT_LISTEN =

@@ -414,8 +414,10 @@ final class RequestReader {
       // The node does not read from a connection that is full.
       heardNanos = exchange.link.nanos();
     }
-    long since = memory.isContended() ? advancedNanos : heardNanos;
-    if (exchange.link.hasPassed(CallLimits.REQUEST_TIME, since)) {
+    boolean contended = memory.isContended();
+    Duration patience =
+        contended || receivedBytes == 0 ? CallLimits.REQUEST_TIME : CallLimits.PAUSE_TIME;
+    if (exchange.link.hasPassed(patience, contended ? advancedNanos : heardNanos)) {
       receiver.cut(Failure.of(Reason.OUTCOME_UNKNOWN, "the client stopped sending its request"));
     }
   }
