@@ -7,6 +7,8 @@ import static dev.stele.server.core.TenantStore.etcdPut;
 import static dev.stele.server.core.TenantStore.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.HandOverLease;
@@ -14,6 +16,7 @@ import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.StateStore;
 import dev.stele.server.storage.MapStateStore;
 import java.util.List;
 import java.util.Optional;
@@ -85,6 +88,18 @@ final class TenantLeasesTest {
       assertThat(tenants.as("other", command).map(Refusal::reason))
           .as("%s", command)
           .isEqualTo(refused ? Optional.of(Reason.FORBIDDEN) : Optional.empty());
+    }
+  }
+
+  @Test
+  void holderIsCheckedForTheClientButNotForItsRelay() {
+    start(6, "enforce");
+    Command grant = new AcquireLease(LEASE, "etcd:acme", 60_000, Bytes.EMPTY);
+    Principal acme = new Principal("cn:acme", Principal.Kind.CLIENT, "");
+    Principal relay = new Principal("cn:other", Principal.Kind.CLIENT, "");
+    try (StateStore.Snapshot view = store.snapshot()) {
+      assertThat(new CallerCommand(acme, grant).objection(view, relay)).isEmpty();
+      assertThat(new CallerCommand(relay, grant).objection(view)).isPresent();
     }
   }
 

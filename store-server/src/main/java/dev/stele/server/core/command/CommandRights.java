@@ -127,10 +127,12 @@ public final class CommandRights {
     return own.onlyTenant().filter(tenant -> rights.hasTenant(Access.WRITE, tenant)).isPresent();
   }
 
-  /** A holder that names a tenant charges an etcd lease to that tenant. */
+  /** The holder charges an etcd lease to a tenant. Only the client needs that tenant's role. */
   void holder(String lease, String holder, String field) {
     String tenant = Tenants.namedBy(Leases.key(lease), holder);
-    if (tenant != null && view.meta().featureLevel() >= FeatureLevels.TENANT_LEASES) {
+    if (tenant != null
+        && subject.equals(caller)
+        && view.meta().featureLevel() >= FeatureLevels.TENANT_LEASES) {
       require(
           rights.tenant(Access.WRITE, tenant),
           field,
