@@ -11,7 +11,6 @@ import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
@@ -68,13 +67,16 @@ public final class StoreShares {
       return false;
     }
     try (Snapshot snapshot = store.snapshot()) {
-      return !acknowledges(snapshot.session(write.tag().id()), write.tag());
+      return !freesEnough(snapshot.session(write.tag().id()), write);
     }
   }
 
-  /** A write that acknowledges a reply frees about as much as it adds. */
-  private static boolean acknowledges(Optional<Session> session, SessionTag tag) {
-    return session.filter(known -> tag.acknowledgedBelow() > known.acknowledgedBelow()).isPresent();
+  /** A write that acknowledges a reply frees about as much as it adds, unless it returns facts. */
+  private static boolean freesEnough(Optional<Session> session, IdempotentWrite write) {
+    return session
+            .filter(known -> write.tag().acknowledgedBelow() > known.acknowledgedBelow())
+            .isPresent()
+        && write.footprint().all().stream().noneMatch(Footprint.ReadStep.class::isInstance);
   }
 
   /** Why {@code command} may not be proposed. Empty if it may. */
@@ -90,7 +92,7 @@ public final class StoreShares {
     Share share = Share.of(caller.name(), rights);
     Optional<Refusal> refusal =
         sessions && command instanceof IdempotentWrite write
-            ? sessionRefusal(snapshot, caller, share, write.tag())
+            ? sessionRefusal(snapshot, caller, share, write)
             : Optional.empty();
     return refusal
         .or(
@@ -153,9 +155,9 @@ public final class StoreShares {
   }
 
   private Optional<Refusal> sessionRefusal(
-      Snapshot snapshot, Principal caller, Share share, SessionTag tag) {
-    Optional<Session> session = snapshot.session(tag.id());
-    if (acknowledges(session, tag)) {
+      Snapshot snapshot, Principal caller, Share share, IdempotentWrite write) {
+    Optional<Session> session = snapshot.session(write.tag().id());
+    if (freesEnough(session, write)) {
       return Optional.empty();
     }
     SessionUsage all = snapshot.meta().sessions();

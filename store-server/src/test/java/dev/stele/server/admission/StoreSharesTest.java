@@ -9,11 +9,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.TenantStore;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.EtcdKeys;
@@ -121,6 +123,32 @@ final class StoreSharesTest {
     assertThat(shares.mayBlock(store, next)).isFalse();
     assertThat(check("acme", inSession(0, delete("desired/acme/")))).isEmpty();
     assertThat(check("beta", next)).isEmpty();
+  }
+
+  @Test
+  void ownerBeyondItsShareCannotReplaceSmallResponsesWithLargeOnes() {
+    start(6);
+    for (int id = 0; id < 20; id++) {
+      assertThat(tenants.as("acme", inSession(id, delete("desired/acme/")))).isEmpty();
+    }
+    assertThat(tenants.as("beta", inSession(99, delete("desired/beta/")))).isEmpty();
+    long almostAll = Share.free(Limits.SESSIONS_MAX_BYTES, 0) - 100;
+    set(store.meta().withSessions(new SessionUsage(21, almostAll), 0));
+
+    Command read = acknowledging(0, get("desired/acme/large"));
+    assertThat(shares.mayBlock(store, read)).isTrue();
+    assertThat(check("acme", read)).contains(Reason.LIMIT_REACHED);
+    assertThat(check("acme", acknowledging(0, delete("desired/acme/")))).isEmpty();
+    assertThat(check("beta", acknowledging(99, get("desired/beta/large")))).isEmpty();
+  }
+
+  private static Command acknowledging(long id, ClientWrite write) {
+    return new IdempotentWrite(new SessionTag(new SessionId(1, id), 2, 2, 0), write);
+  }
+
+  private static Txn get(String key) {
+    return new Txn(
+        List.of(), List.of(new Txn.Operation.GetFact(Key.of(key))), List.of(), List.of());
   }
 
   @ParameterizedTest
