@@ -35,6 +35,7 @@ import dev.stele.server.core.view.FactPage;
 import dev.stele.server.core.view.View;
 import dev.stele.server.lease.LeaseRequests;
 import dev.stele.server.lease.Renewal;
+import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Call;
@@ -46,7 +47,6 @@ import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.request.ReadExecutor;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
-import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.WriteRouter;
 import java.time.Duration;
 import java.util.Optional;
@@ -54,6 +54,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
 
 /** Serves the leases. The leader answers all calls: only it knows a lease's remaining TTL. */
 public final class LeasesService {
@@ -76,7 +77,7 @@ public final class LeasesService {
     this.reads = requests.reads();
     this.leases = requests.context().leases();
     this.patientWrites = requests.patientWrites();
-    waits = new LeaseWaits(leases, requests.context());
+    waits = new LeaseWaits(leases, requests.context().ticker(), requests.context()::share);
   }
 
   /** Acquires a lease, or waits for it if the request allows it. */
@@ -257,13 +258,13 @@ public final class LeasesService {
     /** Writes that have reached their turn and await the log's decision. */
     private final Set<Attempt> deciding = ConcurrentHashMap.newKeySet();
 
-    private final ServerContext context;
+    private final Function<Caller, Share> shares;
     private final SharedSlots waiters = new SharedSlots(LeaseRequests.MAX_WAITERS_ALL);
 
-    LeaseWaits(LeaseRequests leases, ServerContext context) {
+    LeaseWaits(LeaseRequests leases, Ticker ticker, Function<Caller, Share> shares) {
       this.leases = leases;
-      this.context = context;
-      this.ticker = context.ticker();
+      this.ticker = ticker;
+      this.shares = shares;
     }
 
     /** Identifies a write of a session. Its retries compare equal. */
@@ -297,7 +298,7 @@ public final class LeasesService {
           // A retry of a write in flight. The log gives both the same response.
           return CompletableFuture.completedFuture(new Granted(() -> {}));
         }
-        Share share = context.share(call.caller());
+        Share share = shares.apply(call.caller());
         if (!waiters.tryTake(share)) {
           return CompletableFuture.completedFuture(
               new Denied(
