@@ -66,6 +66,10 @@ public final class NodeTls {
     ignoresCommonNames = true;
   }
 
+  public boolean ignoresCommonNames() {
+    return ignoresCommonNames;
+  }
+
   /** The name of the caller that presents the certificate of {@code peer}. */
   public String callerName(TlsContext.Peer peer) {
     String name = peer.name().uri();

@@ -182,6 +182,7 @@ public final class NodeStatusReader implements PeerStateHashes {
         .ifPresent(own -> response.setSyncMillis(own.medianMillis()));
     return response
         .setLeaderPriority(context.membership().leaderPriority())
+        .setAccess(RelayFeed.access(context))
         .setStatus(status)
         .setCommitIndex(Math.max(0, standing.commitIndex()))
         .build();

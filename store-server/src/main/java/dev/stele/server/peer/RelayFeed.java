@@ -2,6 +2,7 @@
 package dev.stele.server.peer;
 
 import com.google.protobuf.UnsafeByteOperations;
+import dev.stele.proto.peer.v1.AccessSettings;
 import dev.stele.proto.peer.v1.EntriesRequest;
 import dev.stele.proto.peer.v1.EntriesResponse;
 import dev.stele.server.core.model.ClusterIdentity;
@@ -167,12 +168,7 @@ public final class RelayFeed {
         EntriesResponse.newBuilder()
             .setMember(context.selfId())
             .setGroupId(context.peerQueries().groupId())
-            .setAnonymous(
-                switch (context.accesses().anonymous()) {
-                  case ALLOWED -> EntriesResponse.Anonymous.ANONYMOUS_ALLOWED;
-                  case REFUSED_FOR_ETCD -> EntriesResponse.Anonymous.ANONYMOUS_REFUSED_FOR_ETCD;
-                  case REFUSED -> EntriesResponse.Anonymous.ANONYMOUS_REFUSED;
-                })
+            .setAccess(access(context))
             .setTerm(standing.term())
             .setLeader(standing.leader().orElse(""));
     meta.identity().ifPresent(own -> response.setClusterId(own.clusterId()).setEpoch(own.epoch()));
@@ -180,6 +176,19 @@ public final class RelayFeed {
         .nodes()
         .forEach(node -> response.addNodesBuilder().setId(node.id()).setClient(node.api()));
     return response;
+  }
+
+  /** The settings of this node that relays adopt. */
+  static AccessSettings access(ServerContext context) {
+    return AccessSettings.newBuilder()
+        .setAnonymous(
+            switch (context.accesses().anonymous()) {
+              case ALLOWED -> AccessSettings.Anonymous.ANONYMOUS_ALLOWED;
+              case REFUSED_FOR_ETCD -> AccessSettings.Anonymous.ANONYMOUS_REFUSED_FOR_ETCD;
+              case REFUSED -> AccessSettings.Anonymous.ANONYMOUS_REFUSED;
+            })
+        .setIgnoresCommonNames(context.tls().ignoresCommonNames())
+        .build();
   }
 
   private static EntriesResponse.Entry.Builder message(LogFeed.Entry entry) {

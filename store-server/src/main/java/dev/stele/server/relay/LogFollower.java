@@ -3,6 +3,7 @@ package dev.stele.server.relay;
 
 import dev.stele.proto.peer.v1.EntriesRequest;
 import dev.stele.proto.peer.v1.EntriesResponse;
+import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.CheckpointDownloader;
 import dev.stele.server.consensus.ratis.InstallRequest;
@@ -11,6 +12,7 @@ import dev.stele.server.port.Alarm;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.relay.Upstream.PollException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -46,6 +48,7 @@ final class LogFollower implements AutoCloseable {
   private final UpstreamAccess access;
   private final Runnable onFailure;
   private final Upstreams upstreams;
+  private final NodeSurvey survey;
   private final WorkerThread thread;
 
   /** The failures since the last successful poll or complete round, by address. */
@@ -85,6 +88,7 @@ final class LogFollower implements AutoCloseable {
     this.entries = entries;
     this.onFailure = onFailure;
     upstreams = new Upstreams(setup, contact);
+    survey = new NodeSurvey(setup);
     thread =
         new WorkerThread(
             "stele-relay-feed-" + setup.self().id(),
@@ -140,13 +144,15 @@ final class LogFollower implements AutoCloseable {
               response.getEpoch());
       return startOver();
     }
-    if (access.learn(response)) {
+    // A new relay hears all nodes before it has anything to serve.
+    List<NodeResponse> others = survey.responses(upstream.address(), response, access.isUnknown());
+    if (closing) {
+      return RETRY.toNanos();
+    }
+    if (access.learn(response, others)) {
       LOG.atInfo()
           .addKeyValue("node", setup.self().id())
-          .log(
-              "reopening to treat anonymous callers as node {} does: {}",
-              response.getMember(),
-              response.getAnonymous());
+          .log("reopening to treat callers as the strictest node does: {}", access);
       return reopen();
     }
     contact.learn(response);
@@ -298,6 +304,7 @@ final class LogFollower implements AutoCloseable {
     closing = true;
     // Closing the connection ends the poll. An interrupt could hit the store.
     upstreams.close();
+    survey.close();
     thread.close();
     Optional.ofNullable(downloader).ifPresent(CheckpointDownloader::close);
   }

@@ -55,6 +55,9 @@ public final class RelayNode implements Replication {
     contact = new Contact(setup.ticker());
     saved = new SavedContact(setup, contact);
     access = new UpstreamAccess(setup.directory(), setup.store().meta().identity().isPresent());
+    if (!access.rules().clientCertAuth()) {
+      setup.tls().ignoreCommonNames();
+    }
     sweeper = new DeadlineSweeper(setup.ticker(), setup.faults());
     releases = Executors.newFixedThreadPool(2, WorkerThread.named("stele-release-" + id));
     AppliedIndex applied = new AppliedIndex(releases, sweeper);
@@ -92,7 +95,7 @@ public final class RelayNode implements Replication {
 
   /** Where the nodes refuse anonymous callers. The relay reopens when that changes. */
   public AnonymousCallers upstreamAnonymous() {
-    return access.anonymous();
+    return access.rules().anonymous();
   }
 
   private long tend() {

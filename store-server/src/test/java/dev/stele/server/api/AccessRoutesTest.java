@@ -4,13 +4,17 @@ package dev.stele.server.api;
 import static dev.stele.server.api.RouteClient.REFUSED;
 import static dev.stele.server.api.RouteClient.SERVED;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import dev.stele.proto.etcd.KVGrpc;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.RouteTable.Kind;
 import dev.stele.server.api.RouteTable.Row;
 import dev.stele.server.api.RoutedCluster.Credential;
 import dev.stele.server.api.RoutedCluster.Route;
+import dev.stele.server.boot.config.StoreConfig;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -86,7 +90,7 @@ final class AccessRoutesTest {
     }
   }
 
-  @Tag("ci")
+  @Tag("long")
   @Test
   void relayStaysClosedWhenItRestartsWithoutTheNodes(@TempDir Path own) throws Exception {
     try (RoutedCluster cut = new RoutedCluster(own, true)) {
@@ -99,13 +103,41 @@ final class AccessRoutesTest {
       cut.cluster.stop(0);
       cut.cluster.stop(1);
       cut.restartRelay();
-      assertThat(
-              cut.client(Route.RELAY, Credential.TOKEN).outcome(get, Protocol.GRPC, get.request()))
-          .isEqualTo(SERVED);
-      assertThat(
-              cut.client(Route.RELAY, Credential.NONE).outcome(get, Protocol.GRPC, get.request()))
-          .isEqualTo(REFUSED);
+      assertThat(atRelay(cut, Credential.TOKEN, get)).isEqualTo(SERVED);
+      assertThat(atRelay(cut, Credential.NONE, get)).isEqualTo(REFUSED);
     }
+  }
+
+  @Tag("long")
+  @Test
+  void relayIsAsStrictAsANodeThatItDoesNotFollow(@TempDir Path own) throws Exception {
+    try (RoutedCluster mixed = new RoutedCluster(own, true)) {
+      mixed.permit("mode", "enforce");
+      mixed.permit("grant/anonymous", "name anonymous\nrole acme");
+      mixed.restartNode(0, StoreConfig.Anonymous.ALLOW, true);
+      mixed.restartNode(1, StoreConfig.Anonymous.REFUSE, false);
+      assertThat(mixed.cluster.awaitReady(RoutedCluster.TIMEOUT)).isTrue();
+      mixed.newRelay(0);
+
+      Row get = new Row(FactsGrpc.getGetMethod(), Kind.OTHER, "", "key: 'desired/acme/a'");
+      Row range = new Row(KVGrpc.getRangeMethod(), Kind.OTHER, "", "key: '/acme/a'");
+      // A node that was slow to respond is asked again.
+      await()
+          .atMost(RoutedCluster.TIMEOUT.multipliedBy(2))
+          .pollInterval(Duration.ofSeconds(1))
+          .untilAsserted(
+              () ->
+                  assertThat(
+                          List.of(
+                              atRelay(mixed, Credential.TOKEN, get),
+                              atRelay(mixed, Credential.NONE, get),
+                              atRelay(mixed, Credential.COMMON_NAME, range)))
+                      .containsExactly(SERVED, REFUSED, REFUSED));
+    }
+  }
+
+  private static String atRelay(RoutedCluster cluster, Credential credential, Row row) {
+    return cluster.client(Route.RELAY, credential).outcome(row, Protocol.GRPC, row.request());
   }
 
   private static void checkEveryPath(RoutedCluster cluster, String mode, Credential credential)

@@ -195,6 +195,47 @@ final class RoutedCluster implements AutoCloseable {
     assertThat(relay.awaitReady(TIMEOUT)).isTrue();
   }
 
+  /** Restarts a node with other settings for callers. */
+  void restartNode(int node, StoreConfig.Anonymous anonymous, boolean clientCertAuth) {
+    cluster.stop(node);
+    cluster.restart(
+        node,
+        old ->
+            new StoreConfig(
+                old.cluster(),
+                old.node(),
+                old.api(),
+                old.raft(),
+                old.http(),
+                old.tls(),
+                old.storage(),
+                old.compaction(),
+                old.members(),
+                new StoreConfig.Auth(old.auth().staleAccess(), anonymous),
+                old.log(),
+                new StoreConfig.Etcd(
+                    old.etcd().listen(),
+                    old.etcd().advertise(),
+                    old.etcd().progressInterval(),
+                    old.etcd().cert(),
+                    old.etcd().key(),
+                    old.etcd().clientCa(),
+                    old.etcd().maxTxnOps(),
+                    old.etcd().maxRequestBytes(),
+                    old.etcd().alsoListen(),
+                    old.etcd().name(),
+                    clientCertAuth),
+                old.web(),
+                old.trace()));
+  }
+
+  /** Replaces the relay with one that has no data, and follows {@code node}. */
+  void newRelay(int node) throws InterruptedException {
+    relaySettings.put("node.data-dir", folder.resolve("relay-of-" + node).toString());
+    relaySettings.put("relay.upstreams", cluster.address(node).api());
+    restartRelay();
+  }
+
   private void certificate(String name, String subject) throws InterruptedException {
     String command =
         "openssl req -x509 -nodes -days 2 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj %s -keyout %s.key -out %<s.crt"
