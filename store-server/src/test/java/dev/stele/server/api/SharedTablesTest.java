@@ -281,7 +281,7 @@ final class SharedTablesTest {
                 true));
   }
 
-  @Tag("ci")
+  @Tag("long")
   @Test
   void passwordChecks() {
     RouteClient guesser = keep(connect("acme"));
