@@ -268,7 +268,7 @@ final class SharedTablesTest {
         });
   }
 
-  @Tag("ci")
+  @Tag("long")
   @Test
   void connections() {
     flood(
