@@ -53,7 +53,7 @@ public final class JepsenAgingCommand extends SandboxCommand {
   @Option(
       names = "--mutant",
       paramLabel = "NAME",
-      description = "Inject a bug that the run must detect: files-unmerged.")
+      description = "Inject a bug that the run must detect: files-unmerged or window-kept.")
   private @Nullable String mutant;
 
   @Option(

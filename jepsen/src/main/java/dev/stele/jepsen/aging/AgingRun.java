@@ -41,7 +41,7 @@ public final class AgingRun {
   public static final String TIMERS = "/dev/stele/jepsen/aging/timers.btm";
 
   /** The mutants that this run must detect. Each has a file of Byteman rules. */
-  public static final List<String> MUTANTS = List.of("files-unmerged");
+  public static final List<String> MUTANTS = List.of("files-unmerged", "window-kept");
 
   /** Fast timers, and buffers so small that they are full before the first sample. */
   private static final List<String> SETTINGS =
@@ -62,6 +62,11 @@ public final class AgingRun {
 
   /** The size of the watch cache, which is the largest bounded buffer. */
   private static final long FILL_BYTES = ((long) NodeProbe.HEAP_MIB << 20) / 16;
+
+  private static final String CLIENTS_POOL = "pool=\"clients\"";
+
+  /** About 1 KiB for each long-lived client. */
+  private static final long CHARGE_TOLERANCE_BYTES = Residents.COUNT << 10;
 
   private static final int SAMPLES_PER_RESTART = 7;
   private static final Duration THREE_RESTARTS_EVERY = Duration.ofMinutes(3);
@@ -148,10 +153,14 @@ public final class AgingRun {
     ServerNode measured = cluster.nodes().get(0);
     NodeProbe probe = new NodeProbe(measured);
     long restarts = 3 * Math.max(1, duration.dividedBy(THREE_RESTARTS_EVERY));
-    try (StoreClient operator = client(cluster.endpoints(), QuietLoad.OPERATOR)) {
+    try (StoreClient operator = client(cluster.endpoints(), QuietLoad.OPERATOR);
+        Residents residents = new Residents()) {
       change(operator, each -> each.transferLeadership(measured.id()));
       QuietLoad load = new QuietLoad(cluster, operator);
       load.start(FILL_BYTES);
+      residents.connect(measured.endpoint(), cluster.credentials(QuietLoad.OPERATOR));
+      long whenNew = probe.metrics().sum("stele_memory_used_bytes", CLIENTS_POOL);
+      residents.start();
       long began = System.nanoTime();
       for (long done = 1; done <= restarts; done++) {
         restart(operator);
@@ -159,6 +168,8 @@ public final class AgingRun {
         progress.accept("aged " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began) + " s");
       }
       load.stop();
+      progress.accept(residents.stop());
+      requireSameCharge(whenNew, probe.metrics().sum("stele_memory_used_bytes", CLIENTS_POOL));
       progress.accept(load.summary());
     } finally {
       writeSamples();
@@ -167,6 +178,17 @@ public final class AgingRun {
     return samples.entrySet().stream()
         .map(each -> Trend.of(each.getKey(), each.getValue()))
         .toList();
+  }
+
+  private static void requireSameCharge(long whenNew, long whenOld) throws IOException {
+    if (whenOld - whenNew > CHARGE_TOLERANCE_BYTES) {
+      throw new IOException(
+          "idle clients are charged "
+              + (whenOld >> 10)
+              + " KiB, but were charged "
+              + (whenNew >> 10)
+              + " KiB when they were new");
+    }
   }
 
   /** Makes the third node the leader, so that the measured one also changes its role. */

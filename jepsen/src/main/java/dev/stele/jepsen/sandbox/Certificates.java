@@ -6,6 +6,9 @@ import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateIssuer.Issued;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.PemFiles;
+import io.grpc.ChannelCredentials;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -78,6 +81,16 @@ final class Certificates {
   List<String> flags(String name) {
     return List.of(
         "--ca=" + authorities(), "--cert=" + certificate(name), "--cert-key=" + key(name));
+  }
+
+  /** The gRPC credentials of a caller that {@link #identify} was called for. */
+  ChannelCredentials credentials(String name) throws IOException {
+    // One context for all channels: each takes about as long to build as a handshake.
+    return NettySslContextChannelCredentials.create(
+        GrpcSslContexts.forClient()
+            .trustManager(authorities().toFile())
+            .keyManager(certificate(name).toFile(), key(name).toFile())
+            .build());
   }
 
   /** Configures a client to authenticate as a node, by id, or as a caller, by name. */

@@ -6,6 +6,7 @@ import dev.stele.client.StoreClientBuilder;
 import dev.stele.jepsen.sandbox.Preload.Syncs;
 import dev.stele.jepsen.sandbox.Preload.WallClocks;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
+import io.grpc.ChannelCredentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -410,6 +411,11 @@ public final class SandboxCluster {
    */
   public void identify(StoreClientBuilder client, String caller) {
     certificates.ifPresent(known -> known.identify(client, caller));
+  }
+
+  /** The same for a plain gRPC channel, after {@link #identify} was called for {@code caller}. */
+  public ChannelCredentials credentials(String caller) throws IOException {
+    return certificates.orElseThrow().credentials(caller);
   }
 
   /** A client of a secure cluster that authenticates with an access token. */
