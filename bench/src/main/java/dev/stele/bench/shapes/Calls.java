@@ -56,7 +56,7 @@ final class Calls {
   /** How many calls are possible; deletes and revokes use up what was prepared. */
   private final int supply;
 
-  private long watchFrom;
+  private long resumeFrom;
   private long resumedEvent;
 
   /**
@@ -85,9 +85,8 @@ final class Calls {
         setup.each(
             supply, 16, item -> put(scratch + item + ".", callers > 256 ? 25 : 100, lease(item)));
       }
-      case NEW_WATCH -> watchFrom = setup.one(() -> put(scratch, 1, Lease.NONE)) + 1;
       case RESUMED_WATCH -> {
-        watchFrom = setup.one(() -> put(scratch, 1, Lease.NONE));
+        resumeFrom = setup.one(() -> put(scratch, 1, Lease.NONE));
         setup.each(data.backlog() / 100, 16, batch -> put(scratch, 100, Lease.NONE));
         resumedEvent =
             setup.one(() -> protocol.put(List.of(scratch + "watched"), Dataset::value, Lease.NONE));
@@ -204,8 +203,8 @@ final class Calls {
       case GRANT -> grantOne().thenCompose(protocol::revoke);
       case KEEP_ALIVE -> protocol.renew(lease(caller));
       case REVOKE -> protocol.revoke(Objects.requireNonNull(leases.remove(item)));
-      case NEW_WATCH -> protocol.watch(key, watchFrom, 0);
-      case RESUMED_WATCH -> protocol.watch(scratch + "watched", watchFrom, resumedEvent);
+      case NEW_WATCH -> protocol.watch(key, 0, 0);
+      case RESUMED_WATCH -> protocol.watch(scratch + "watched", resumeFrom, resumedEvent);
       case PAGED_LIST -> rest(protocol.range(scratch, scratch + "z", PAGE, 0, Content.VALUES), 0);
     };
   }

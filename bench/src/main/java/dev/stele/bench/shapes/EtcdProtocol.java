@@ -194,7 +194,7 @@ final class EtcdProtocol implements Protocol {
   @Override
   public CompletableFuture<?> watch(String key, long fromRevision, long eventRevision) {
     long id = lastId.incrementAndGet();
-    if (eventRevision != 0) {
+    if (fromRevision != 0) {
       eventRevisions.put(id, eventRevision);
     }
     WatchRequest.Builder create = WatchRequest.newBuilder();
@@ -202,7 +202,7 @@ final class EtcdProtocol implements Protocol {
         .getCreateRequestBuilder()
         .setWatchId(id)
         .setKey(bytes(key))
-        .setStartRevision(eventRevision == 0 ? 0 : fromRevision);
+        .setStartRevision(fromRevision);
     return Protocol.ask(watches, id, create.build(), timeout)
         .whenComplete(
             (done, failure) -> {

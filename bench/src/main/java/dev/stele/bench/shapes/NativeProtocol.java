@@ -225,9 +225,10 @@ final class NativeProtocol implements Protocol {
         CreateWatch.newBuilder()
             .setWatchId(id)
             .setSelector(WatchSelector.newBuilder().setPrefix(key(key)))
-            .setFromRevision(fromRevision);
-    if (eventRevision != 0) {
+            .setNow(true);
+    if (fromRevision != 0) {
       eventRevisions.put(id, eventRevision);
+      create.setFromRevision(fromRevision);
     }
     return Protocol.ask(watches, id, WatchRequest.newBuilder().setCreate(create).build(), timeout)
         .whenComplete(

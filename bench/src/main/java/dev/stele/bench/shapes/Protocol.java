@@ -72,9 +72,8 @@ interface Protocol {
   /**
    * Creates a watch and cancels it.
    *
-   * @param fromRevision for a new watch, the next revision, which etcd's protocol need not name
-   * @param eventRevision the revision of the first event, until which the watch lasts; 0 for a new
-   *     watch, which is cancelled once it is created
+   * @param fromRevision 0 to cancel it once it is created; otherwise it lasts until the first event
+   * @param eventRevision the revision that this event must have
    */
   CompletableFuture<?> watch(String key, long fromRevision, long eventRevision);
 
