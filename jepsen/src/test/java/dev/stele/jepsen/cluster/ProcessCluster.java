@@ -35,6 +35,7 @@ public final class ProcessCluster implements AutoCloseable {
   private final List<Newcomer> newcomers = new ArrayList<>();
   private List<Node> nodes = List.of();
   private boolean etcd;
+  private boolean oneNode;
 
   /**
    * Nothing runs yet.
@@ -47,6 +48,12 @@ public final class ProcessCluster implements AutoCloseable {
     this.launcher = launcher;
     this.data = data;
     this.basePort = basePort;
+  }
+
+  /** Starts one node instead of three. */
+  public ProcessCluster withOneNode() {
+    oneNode = true;
+    return this;
   }
 
   /** Also opens the etcd listeners, from the first start on. */
@@ -67,6 +74,9 @@ public final class ProcessCluster implements AutoCloseable {
     List<String> command = new ArrayList<>(List.of("dev", "--detach", "--data", data.toString()));
     command.addAll(List.of("--port", Integer.toString(basePort), "-o", "json"));
     settings.forEach(setting -> command.addAll(List.of("--set", setting)));
+    if (oneNode) {
+      command.addAll(List.of("--nodes", "1"));
+    }
     if (etcd) {
       command.add("--etcd");
     }
