@@ -28,6 +28,13 @@ public final class SystemScheduler implements Scheduler {
   /** A task that became due during a suspend runs within this time after it. */
   private static final long POLL_MILLIS = 250;
 
+  /**
+   * With more than 125 threads in this JVM, each polls less often, so that idle clients stay cheap.
+   */
+  private static final long POLL_MILLIS_PER_THREAD = 2;
+
+  private static final AtomicLong THREADS = new AtomicLong();
+
   private static final Log LOG = Log.of(SystemScheduler.class);
 
   private final LongSupplier clock;
@@ -47,7 +54,7 @@ public final class SystemScheduler implements Scheduler {
 
   SystemScheduler(String name, LongSupplier clock) {
     this.clock = clock;
-    this.thread = new Thread(this::runTimers, name);
+    this.thread = new Thread(this::run, name);
     thread.setDaemon(true);
   }
 
@@ -82,10 +89,20 @@ public final class SystemScheduler implements Scheduler {
     }
   }
 
+  private void run() {
+    THREADS.incrementAndGet();
+    try {
+      runTimers();
+    } finally {
+      THREADS.decrementAndGet();
+    }
+  }
+
   private void runTimers() {
     while (!closed) {
       try {
-        Timer due = timers.poll(POLL_MILLIS, TimeUnit.MILLISECONDS);
+        long pollMillis = Math.max(POLL_MILLIS, POLL_MILLIS_PER_THREAD * THREADS.get());
+        Timer due = timers.poll(pollMillis, TimeUnit.MILLISECONDS);
         if (due != null && !closed) {
           due.task.run();
         }
