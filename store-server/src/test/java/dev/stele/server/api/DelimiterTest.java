@@ -171,8 +171,8 @@ final class DelimiterTest {
             View.class.getClassLoader(),
             new Class<?>[] {View.class},
             (proxy, method, arguments) -> {
-              if (method.getName().equals("scan") && arguments[1] instanceof View.RowVisitor own) {
-                arguments[1] =
+              if (method.getName().equals("scan") && arguments[2] instanceof View.RowVisitor own) {
+                arguments[2] =
                     (View.RowVisitor) row -> rows.incrementAndGet() > 0 && own.visit(row);
               }
               return method.invoke(view, arguments);

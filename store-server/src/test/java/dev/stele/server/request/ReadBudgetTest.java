@@ -37,6 +37,9 @@ final class ReadBudgetTest {
 
   private static final int LISTS = 4;
 
+  /** A single read may visit none, if it skips a range of deleted keys. */
+  private long rowsVisited;
+
   @Test
   void everyReadChecksItsDeadlineAndRetainsOnlyItsAnswer(@TempDir Path directory) {
     try (RocksStateStore store = RocksStateStore.open(directory, StorageSettings.defaults())) {
@@ -59,10 +62,11 @@ final class ReadBudgetTest {
           view ->
               KeyHistory.first(
                   view.row(rewritten).orElseThrow(), view, view.meta().revision(), 1_000, floor));
+      assertThat(rowsVisited).isGreaterThan(WorstCaseStore.MANY);
     }
   }
 
-  private static void check(RocksStateStore store, int pages, Function<Snapshot, Object> read) {
+  private void check(RocksStateStore store, int pages, Function<Snapshot, Object> read) {
     VisitCounter real = new VisitCounter();
     AtomicLong checks = new AtomicLong();
     try (Snapshot snapshot = store.snapshot()) {
@@ -72,7 +76,7 @@ final class ReadBudgetTest {
           .isLessThan(Limits.PAGE_MAX_BYTES + FACT_BYTES * Limits.PAGE_MAX_FACTS * pages);
     }
     long visited = real.rows() + real.compacted();
-    assertThat(visited).isPositive();
+    rowsVisited += visited;
     assertThat(checks.get()).isEqualTo(visited / CancellableSnapshot.ROWS_PER_CHECK);
   }
 }

@@ -3,6 +3,7 @@ package dev.stele.server.storage;
 
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.view.View;
@@ -35,7 +36,12 @@ public final class VisitCounter {
   private Object call(View view, Method method, Object @Nullable [] arguments) throws Throwable {
     if (arguments != null && method.getName().startsWith("scan")) {
       int last = arguments.length - 1;
-      arguments[last] = counting(arguments[last], view.meta().floor());
+      arguments[last] =
+          counting(
+              arguments[last],
+              view.meta().featureLevel() >= FeatureLevels.FREE_TOMBSTONES
+                  ? Long.MAX_VALUE
+                  : view.meta().floor());
     }
     try {
       Object result = method.invoke(view, arguments);
@@ -71,7 +77,7 @@ public final class VisitCounter {
     factBytes += row instanceof Fact fact ? fact.sizeBytes() : 0;
   }
 
-  /** Without the compacted tombstones of scans. */
+  /** Without the tombstones that scans pass free of charge. */
   public long rows() {
     return rows;
   }

@@ -31,7 +31,8 @@ public final class RequestWindow {
    */
   public void add(Runnable pass) {
     unhandled.add(responses.takeRequest());
-    responses.limit(responses.memory().isContended() ? 1 : MAX_REQUESTS, 1);
+    // A JSON stream answers each request before a malformed later one ends it.
+    responses.limit(responses.isJson() || responses.memory().isContended() ? 1 : MAX_REQUESTS, 1);
     responses.begin(1);
     batch.add(pass);
     if (batch.size() == 1) {

@@ -131,6 +131,10 @@ public final class ResponseStream {
     }
   }
 
+  boolean isJson() {
+    return control.wholeResponseMaxBytes() > 0;
+  }
+
   public Account memory() {
     return control.memory();
   }
