@@ -251,7 +251,7 @@ final class EtcdServeTest {
   @Test
   void usersAndRolesSurviveSaveAndRestoreWithABumpedRevision() throws Exception {
     Path backup = directory.resolve("backup.db");
-    try (ServedMember a = new ServedMember(directory, "a").start().ready()) {
+    try (ServedMember a = new ServedMember(directory, "a").start("--client-cert-auth").ready()) {
       for (String command :
           List.of(
               "put /web 1",
@@ -273,7 +273,7 @@ final class EtcdServeTest {
                       + " --bump-revision=2000000000000 --mark-compacted --data-dir="
                       + a.data))
           .doesNotContain("exit code");
-      a.start().ready();
+      a.start("--client-cert-auth").ready();
 
       assertThat(a.server().revision()).isGreaterThan(2_000_000_000_000L);
       assertThat(ServedMember.etcdctl(directory, a.clientUrl, "app", "get /web"))

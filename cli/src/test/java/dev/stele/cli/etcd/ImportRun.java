@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /** Runs an import in this thread, and acts on etcd at exact points of its progress. */
 final class ImportRun {
@@ -54,10 +53,11 @@ final class ImportRun {
     PrintStream acting =
         new PrintStream(err, true, StandardCharsets.UTF_8) {
           @Override
-          public void println(@Nullable String line) {
-            super.println(line);
+          public void write(byte[] bytes, int offset, int length) {
+            super.write(bytes, offset, length);
+            String line = new String(bytes, offset, length, StandardCharsets.UTF_8);
             for (String text : List.copyOf(actions.keySet())) {
-              if (String.valueOf(line).contains(text)) {
+              if (line.contains(text)) {
                 actions.remove(text).run();
               }
             }
