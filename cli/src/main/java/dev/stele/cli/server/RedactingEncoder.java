@@ -7,7 +7,7 @@ import ch.qos.logback.core.encoder.EncoderBase;
 import dev.stele.cli.output.Secrets;
 import java.nio.charset.StandardCharsets;
 
-/** Removes secrets from each event of the log, whoever logged it. */
+/** Removes secrets from each event of the log, including those of libraries. */
 final class RedactingEncoder extends EncoderBase<ILoggingEvent> {
   private final Encoder<ILoggingEvent> plain;
 

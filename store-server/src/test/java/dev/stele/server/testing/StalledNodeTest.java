@@ -40,7 +40,7 @@ final class StalledNodeTest {
   }
 
   @Test
-  void aStalledLeaderGivesWayAndSaysSoUntilItRecovers() throws InterruptedException {
+  void aStalledLeaderGivesWayAndRaisesAnAlarmUntilItRecovers() throws InterruptedException {
     try (LocalCluster cluster =
         LocalCluster.start(3, SETTINGS, node -> store -> blocking(node, store))) {
       int old = cluster.awaitLeader(PATIENCE);

@@ -83,7 +83,7 @@ final class HealthRule {
 
   synchronized Health sample(Sample now) {
     long syncMillis = now.syncs().map(Health.Syncs::medianMillis).orElse(0L);
-    // Whoever raised the election timeout expects long pauses.
+    // An operator who raised the election timeout expects long pauses.
     long limitMillis = Math.max(OVERTAKEN_MILLIS, now.electionMillis() * 3 / 2);
     Optional<String> log = log(now, limitMillis + 2 * syncMillis);
     Optional<String> apply = apply(now, limitMillis + ALONE_MILLIS);

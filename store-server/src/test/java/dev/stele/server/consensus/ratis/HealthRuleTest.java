@@ -125,7 +125,7 @@ final class HealthRuleTest {
   }
 
   @Test
-  void anUnfitNodeStandsIfTheOthersElectNobody() {
+  void anUnfitNodeCampaignsIfTheOthersElectNoLeader() {
     rule.renounce();
     leader = Optional.empty();
     after(ALONE - 200);

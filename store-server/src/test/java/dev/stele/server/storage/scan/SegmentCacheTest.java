@@ -40,7 +40,7 @@ final class SegmentCacheTest {
   }
 
   @Test
-  void itStartsOverIfNothingCanBeJoined() {
+  void theCacheStartsOverIfNothingCanBeJoined() {
     for (int n = 0; n < ROOM; n++) {
       cache.add(List.of(dense(2 * n)));
     }

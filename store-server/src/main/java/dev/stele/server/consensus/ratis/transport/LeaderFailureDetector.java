@@ -194,7 +194,7 @@ final class LeaderFailureDetector {
             .toList();
     List<RequestVoteReplyProto> answers =
         transport.soundOut(questions, settings.electionTimeoutMin().toNanos());
-    // A later term means that another node's election is under way, and waits for a slow disk.
+    // A later term means that another node's election is running, and waits for a slow disk.
     return followed.isMajority(1 + answers.size())
         && answers.stream().allMatch(answer -> answer.getTerm() <= term)
         && answers.stream()
