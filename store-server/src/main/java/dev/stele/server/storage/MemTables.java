@@ -304,9 +304,12 @@ final class MemTables {
       boolean more = deletes.size() == maxDeletes;
       Position reclaimed = more ? deletes.get(maxDeletes - 1).modified() : Position.endOf(through);
       pruner.write(deletes, reclaimed);
-      // Only the last step pays for joining, but each snapshot needs a cache of its own.
-      SegmentCache segments =
-          more ? base.segments().after(List.of()) : base.segments().reclaimed(through);
+      // The cache is shared, or a scan that outlasts a step would be repeated until the last one.
+      SegmentCache segments = base.segments();
+      segments.reclaiming(through);
+      if (!more) {
+        segments.joinEmpty(through);
+      }
       // Take a new snapshot, or an idle store would keep the deleted rows in its files.
       put(
           new BaseSnapshot(database, base.applied(), base.floor(), reclaimed, segments, open),

@@ -82,6 +82,26 @@ final class ReadCostTest {
   }
 
   @Test
+  void aScanIsRememberedAlthoughReclaimingAdvancesMeanwhile() {
+    put(0, KEYS, n -> true);
+    delete(0, KEYS - 3);
+    long floor = store.meta().revision();
+    put(KEYS - 1, KEYS, n -> true);
+    writer.apply(new Compact(floor));
+    assertThat(store.reclaim(floor, 100)).isTrue();
+    try (StateStore.Snapshot view = store.snapshot()) {
+      assertThat(store.reclaim(floor, 100)).isTrue();
+      assertThat(now(view).count(EtcdKeys.ALL)).isEqualTo(3);
+    }
+
+    long before = store.rowsRead();
+    try (StateStore.Snapshot view = store.snapshot()) {
+      assertThat(now(view).count(EtcdKeys.ALL)).isEqualTo(3);
+    }
+    assertThat(store.rowsRead() - before).isLessThan(10);
+  }
+
+  @Test
   void aListSkipsTheDeletedKeysBetweenItsFacts() {
     put(0, KEYS, n -> true);
     for (int n = 0; n < KEYS; n += 100) {

@@ -22,6 +22,7 @@ public final class SegmentCache {
   private volatile Segment[] segments;
 
   private volatile long heapBytes;
+  private volatile long reclaimed;
 
   public SegmentCache(long maxBytes) {
     this(maxBytes, NONE, 0);
@@ -112,20 +113,27 @@ public final class SegmentCache {
     return new SegmentCache(maxBytes, all, bytes);
   }
 
+  /** Call before a snapshot that uses this cache lacks any tombstone through {@code revision}. */
+  public synchronized void reclaiming(long revision) {
+    reclaimed = Math.max(reclaimed, revision);
+  }
+
+  /** Earlier snapshots may have tombstones through this revision that a scan does not find. */
+  long reclaimed() {
+    return reclaimed;
+  }
+
   /**
-   * The cache for the snapshot that lacks the tombstones through {@code revision}. It is a new one,
-   * because what scans find there would hide those tombstones from earlier snapshots.
-   *
-   * <p>It joins the ranges that have nothing but such tombstones. Otherwise a queue would leave
-   * segments behind for as long as it runs.
+   * Joins the ranges that have nothing but tombstones through {@code revision}. Otherwise a queue
+   * would leave segments behind for as long as it runs.
    */
-  public SegmentCache reclaimed(long revision) {
-    Segment[] all =
+  public synchronized void joinEmpty(long revision) {
+    segments =
         join(
             segments,
             segment -> segment.facts == 0 && segment.listsAllAfter(revision),
             Integer.MAX_VALUE);
-    return new SegmentCache(maxBytes, all, heapBytes(all));
+    heapBytes = heapBytes(segments);
   }
 
   /** Joins up to {@code most} adjacent segments that are {@code joinable} into one. */

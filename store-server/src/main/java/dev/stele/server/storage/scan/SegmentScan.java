@@ -167,8 +167,8 @@ public final class SegmentScan<T> {
 
     private long skippedBefore = table.skipped();
     private long tombstones;
-    private long modified;
-    private long deleted;
+    private long modified = cache.reclaimed();
+    private long deleted = modified;
 
     Explorer(Bytes from, boolean followsSegment) {
       this.from = from;
@@ -232,8 +232,8 @@ public final class SegmentScan<T> {
       facts.clear();
       skippedBefore += dead - tombstones;
       tombstones = 0;
-      modified = 0;
-      deleted = 0;
+      modified = cache.reclaimed();
+      deleted = modified;
     }
   }
 }
