@@ -2,6 +2,7 @@
 package dev.stele.server.api.etcd;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
@@ -58,7 +59,8 @@ final class LargeResponses {
       StateStore.Snapshot snapshot,
       long oldestRevision,
       UnaryOperator<Failure> reported) {
-    if (response.sizeBytes() <= readyBytes(call, response.sizeBytes())) {
+    if (response.sizeBytes() <= readyBytes(call, response.sizeBytes())
+        || isLoadedPage(call, response)) {
       return new CallResult.Passed<>(response.read(snapshot));
     }
     if (response.sizeBytes() > RESPONSE_MAX_BYTES) {
@@ -77,6 +79,13 @@ final class LargeResponses {
           release.run();
         };
     return new ChunkedResponse.Answer<>(new Reader(call, response, reported, releaseAll));
+  }
+
+  /** Such a response is sent whole, like a page of the native API. */
+  private static boolean isLoadedPage(Call call, Encoding response) {
+    return response.sizeBytes() <= Limits.PAGE_MAX_BYTES
+        && response.parts().stream().allMatch(part -> part.preloaded() != null)
+        && call.memory().fits(Purpose.RESPONSE, PRELOAD_FREE_BYTES);
   }
 
   /** Without plenty of memory, the keys are read again when the client is ready for them. */
