@@ -28,8 +28,8 @@ final class Dataset {
   private static final int VERSIONS = 20_000;
   private static final int DELETED_BATCHES = 2_400;
 
-  /** Leaves room for the callers' own, because a cluster has at most 100,000. */
-  private static final int LEASES = 97_000;
+  /** Leaves room for the load, because one caller may hold 87,000 of the 100,000. */
+  private static final int LEASES = 82_000;
 
   private final Store store;
   private final int divisor;
