@@ -191,22 +191,22 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       }
       responses.begin(leases.size());
       long deadlineNanos = context.ticker().nanos() + RENEWAL_TIME.toNanos();
-      long number = request.getBatch();
-      Runnable renewAll =
-          () -> {
-            if (!leases.isEmpty()) {
-              Batch batch = new Batch(number, leads, responses.takeRequest(), leases.size());
+      if (!leases.isEmpty()) {
+        Batch batch = new Batch(request.getBatch(), leads, responses.takeRequest(), leases.size());
+        Runnable renewAll =
+            () -> {
               // The lease manager keeps the renewals even if the stream ends.
               responses.memory().retain();
               leases.forEach(lease -> renew(batch, lease, deadlineNanos));
-            }
-            responses.requestNext();
-          };
-      if (leads || context.store().meta().authRevision() == 0) {
-        renewAll.run();
-      } else {
-        whenCurrent(deadlineNanos, renewAll);
+            };
+        if (leads || context.store().meta().authRevision() == 0) {
+          renewAll.run();
+        } else {
+          whenCurrent(deadlineNanos, renewAll);
+        }
       }
+      // Without waiting, so that the requests of a stream share their quorum checks.
+      responses.requestNext();
     }
 
     /**
