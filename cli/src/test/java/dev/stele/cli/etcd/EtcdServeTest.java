@@ -249,7 +249,7 @@ final class EtcdServeTest {
   }
 
   @Test
-  void usersAndRolesSurviveSaveAndRestoreWithABumpedRevision() throws Exception {
+  void usersAndRolesSurviveSaveAndRestore() throws Exception {
     Path backup = directory.resolve("backup.db");
     try (ServedMember a = new ServedMember(directory, "a").start("--client-cert-auth").ready()) {
       for (String command :
@@ -265,23 +265,33 @@ final class EtcdServeTest {
         assertThat(a.etcdctl(command)).doesNotContain("exit code");
       }
       a.wipe();
-      assertThat(
-              ServedMember.run(
-                  directory,
-                  "etcdutl snapshot restore "
-                      + backup
-                      + " --bump-revision=2000000000000 --mark-compacted --data-dir="
-                      + a.data))
-          .doesNotContain("exit code");
+      RealEtcd.snapshot("restore", backup.toString(), "--data-dir=" + a.data);
       a.start("--client-cert-auth").ready();
 
-      assertThat(a.server().revision()).isGreaterThan(2_000_000_000_000L);
       assertThat(ServedMember.etcdctl(directory, a.clientUrl, "app", "get /web"))
           .contains("permission denied");
       assertThat(
               ServedMember.etcdctl(
                   directory, a.clientUrl, "app", "--user=web:first get /web --print-value-only"))
           .isEqualTo("1");
+    }
+  }
+
+  @Test
+  @Tag("long") // Needs etcdutl 3.5, which Debian 12 lacks.
+  void aRestoreWithABumpedRevisionStartsAboveIt() throws Exception {
+    Path backup = directory.resolve("backup.db");
+    try (ServedMember a = new ServedMember(directory, "a").start().ready()) {
+      a.etcdctl("put /web 1");
+      a.etcdctl("snapshot save " + backup);
+      a.wipe();
+      String restore = "etcdutl snapshot restore --bump-revision=2000000000000 --mark-compacted ";
+      assertThat(ServedMember.run(directory, restore + backup + " --data-dir=" + a.data))
+          .doesNotContain("exit code");
+      a.start().ready();
+
+      assertThat(a.server().revision()).isGreaterThan(2_000_000_000_000L);
+      assertThat(a.etcdctl("get /web --print-value-only")).isEqualTo("1");
     }
   }
 
