@@ -137,6 +137,7 @@
     <micrometer-tracing.version>1.7.2</micrometer-tracing.version>
     <s3mock.version>5.2.0</s3mock.version>
     <!-- What applications have beside the client. -->
+    <jackson-3.version>3.1.5</jackson-3.version>
     <older-grpc.version>1.68.0</older-grpc.version>
     <older-protobuf.version>3.25.5</older-protobuf.version>
     <older-spring-boot.version>3.2.12</older-spring-boot.version>

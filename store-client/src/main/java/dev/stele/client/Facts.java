@@ -2,7 +2,9 @@
 package dev.stele.client;
 
 import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.KindPolicy;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -109,6 +111,20 @@ public interface Facts {
   default <T> CompletableFuture<Fact<T>> update(
       FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
     return FactUpdate.start(this, key, change);
+  }
+
+  /**
+   * Creates a kind with its limits and schema, unless it exists. Every process can call this at
+   * startup.
+   *
+   * <p>An existing policy is never changed, so that an older process cannot undo an upgrade or an
+   * operator's change. A difference is logged, and a different body type fails the future with an
+   * {@link IllegalStateException}. To change a policy, write the fact {@link Keys#kind}.
+   *
+   * @return the policy in effect
+   */
+  default CompletableFuture<KindPolicy> declare(FactKind<?> kind, KindPolicy policy) {
+    return KindDeclaration.start(this, kind.name(), Objects.requireNonNull(policy, "policy"));
   }
 
   /** Deletes a fact. Also succeeds if it does not exist. */

@@ -12,11 +12,14 @@ import dev.stele.client.internal.codec.BodyCodecs.PoolCodec;
 import dev.stele.client.internal.codec.BodyCodecs.RawCodec;
 import dev.stele.client.internal.codec.BodyCodecs.RolloutCodec;
 import dev.stele.client.internal.codec.BodyCodecs.TextCodec;
+import dev.stele.client.internal.codec.FunctionCodec;
+import dev.stele.client.internal.codec.JacksonCodecs;
+import dev.stele.client.internal.codec.ProtobufCodecs;
 
 /**
- * The built-in kinds. Their records know the fields of this release. If you read a body that a
- * newer client wrote, and write it back, fields that this release does not know are lost. {@link
- * #raw} loses nothing.
+ * The built-in kinds, and factories for your own. The built-in records know the fields of this
+ * release. If you read a body that a newer client wrote, and write it back, fields that this
+ * release does not know are lost. {@link #raw} loses nothing.
  */
 public final class Kinds {
   public static final FactKind<DesiredState> DESIRED =
@@ -47,9 +50,61 @@ public final class Kinds {
   }
 
   /**
+   * A kind of your own whose bodies are records or beans, stored as JSON. It uses your
+   * application's Jackson 3 or 2, with the Jackson modules that it finds.
+   *
+   * <p>Reading ignores unknown properties, and leaves missing ones null, zero or false. Writing
+   * sorts properties and map keys, and formats times as ISO 8601. To use a mapper of your own, call
+   * {@link #of}.
+   *
+   * @throws IllegalStateException if the application has no {@code jackson-databind}
+   */
+  public static <T> FactKind<T> json(String name, Class<T> type) {
+    return new FactKind<>(name, JacksonCodecs.of(name, type));
+  }
+
+  /**
+   * A kind of your own whose bodies are Protobuf messages, stored as {@link KindPolicy#bytes}. It
+   * uses your application's Protobuf, which preserves unknown fields.
+   *
+   * @param defaultInstance such as {@code Machine.getDefaultInstance()}
+   * @throws IllegalArgumentException if that is not a Protobuf message
+   */
+  public static <T> FactKind<T> protobuf(String name, T defaultInstance) {
+    return new FactKind<>(name, ProtobufCodecs.of(name, defaultInstance));
+  }
+
+  /**
+   * A kind of your own with any serialization library. Both functions must be thread-safe, and
+   * equal bodies should give equal bytes.
+   *
+   * <pre>{@code
+   * FactKind<Machine> machines =
+   *     Kinds.of("machine", mapper::writeValueAsBytes, bytes -> mapper.readValue(bytes, Machine.class));
+   * }</pre>
+   */
+  public static <T> FactKind<T> of(String name, Encoder<T> encoder, Decoder<T> decoder) {
+    return new FactKind<>(name, new FunctionCodec<>(name, encoder, decoder));
+  }
+
+  /**
    * Any kind, with the bodies as they are stored. The arrays are not copied: do not change them.
    */
   public static FactKind<byte[]> raw(String name) {
     return new FactKind<>(name, RAW);
+  }
+
+  /** Turns a body into bytes. */
+  @FunctionalInterface
+  public interface Encoder<T> {
+    /** Returns the bytes to store. An exception becomes an IllegalArgumentException. */
+    byte[] encode(T body) throws Exception;
+  }
+
+  /** Turns bytes into a body. */
+  @FunctionalInterface
+  public interface Decoder<T> {
+    /** Returns the body. An exception marks the fact as unreadable. */
+    T decode(byte[] bytes) throws Exception;
   }
 }

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.codec;
+
+import dev.stele.client.kind.BodyCodec;
+import java.io.OutputStream;
+import java.lang.reflect.Method;
+import java.util.Arrays;
+
+/**
+ * Codecs that use the application's Protobuf. Shading would redirect any reference to Protobuf
+ * here, even a class name in a string, to the client's own copy. So every type is derived from the
+ * message.
+ */
+public final class ProtobufCodecs {
+  private ProtobufCodecs() {}
+
+  /**
+   * Returns the codec of messages like {@code prototype}.
+   *
+   * @throws IllegalArgumentException if it is not a Protobuf message
+   */
+  public static <T> BodyCodec<T> of(String kind, T prototype) {
+    try {
+      // Methods of Protobuf's interfaces are accessible even if the message's module exports
+      // nothing.
+      Class<?> message = messageLite(prototype.getClass());
+      Method getParser = message.getMethod("getParserForType");
+      Object parser = getParser.invoke(prototype);
+      Method parse = getParser.getReturnType().getMethod("parseFrom", byte[].class);
+      Method size = message.getMethod("getSerializedSize");
+      Method write =
+          Arrays.stream(message.getMethods())
+              .filter(method -> method.getName().equals("writeTo"))
+              .filter(method -> method.getParameterTypes()[0] != OutputStream.class)
+              .findAny()
+              .orElseThrow(NoSuchMethodException::new);
+      Method open = write.getParameterTypes()[0].getMethod("newInstance", byte[].class);
+      Method deterministic = open.getReturnType().getMethod("useDeterministicSerialization");
+      @SuppressWarnings("unchecked") // a message's parser returns messages of its class
+      Class<T> type = (Class<T>) prototype.getClass();
+      return new FunctionCodec<>(
+          kind,
+          body -> {
+            byte[] bytes = new byte[(int) size.invoke(body)];
+            Object out = open.invoke(null, (Object) bytes);
+            // Bodies are compared byte by byte, so equal maps must give equal bytes.
+            deterministic.invoke(out);
+            write.invoke(body, out);
+            return bytes;
+          },
+          bytes -> type.cast(parse.invoke(parser, (Object) bytes)));
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalArgumentException(
+          "the kind "
+              + kind
+              + " needs a Protobuf message, such as Machine.getDefaultInstance(), but got a "
+              + prototype.getClass().getName(),
+          e);
+    }
+  }
+
+  private static Class<?> messageLite(Class<?> type) throws NoSuchMethodException {
+    return Arrays.stream(type.getMethods())
+        .filter(method -> method.getName().equals("getDefaultInstanceForType"))
+        .map(Method::getReturnType)
+        .filter(returned -> returned.getSimpleName().equals("MessageLite"))
+        .filter(returned -> returned.isAssignableFrom(type))
+        .findAny()
+        .orElseThrow(() -> new NoSuchMethodException("getDefaultInstanceForType"));
+  }
+}
