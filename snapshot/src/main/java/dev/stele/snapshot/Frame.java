@@ -5,6 +5,7 @@ import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdException;
 import dev.stele.snapshot.KeyValueText.Digests;
 import dev.stele.snapshot.SnapshotException.Problem;
+import dev.stele.snapshot.internal.NativeLoader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -214,10 +215,11 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
     }
 
     /** Returns a frame's payload, decompressed if necessary. */
-    static byte[] plain(Frame frame) throws SnapshotException {
+    static byte[] plain(Frame frame) throws IOException {
       if (frame.type() != Frame.Type.FACTS) {
         return frame.payload();
       }
+      NativeLoader.zstd();
       byte[] plain = new byte[frame.plainLength()];
       try {
         long length =

@@ -143,7 +143,7 @@ public final class SnapshotVerifier {
     }
   }
 
-  private void read(Frame frame) throws SnapshotException {
+  private void read(Frame frame) throws IOException {
     FactReader cursor = new FactReader(FrameReader.plain(frame), named, lastKey, frame.offset());
     while (cursor.hasNext()) {
       cursor.next();

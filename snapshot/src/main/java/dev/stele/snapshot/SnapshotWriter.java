@@ -4,6 +4,7 @@ package dev.stele.snapshot;
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdCompressCtx;
 import dev.stele.snapshot.KeyValueText.Digests;
+import dev.stele.snapshot.internal.NativeLoader;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -51,7 +52,7 @@ public final class SnapshotWriter implements AutoCloseable {
 
   private final OutputStream out;
   private final MessageDigest sha256 = Digests.sha256();
-  private final ZstdCompressCtx zstd = new ZstdCompressCtx().setLevel(COMPRESSION_LEVEL);
+  private final ZstdCompressCtx zstd;
   private final FactBlock block;
   private final long snapshot;
   private byte[] packed = new byte[0];
@@ -61,6 +62,8 @@ public final class SnapshotWriter implements AutoCloseable {
 
   /** Writes the header, which determines the file's format. */
   public SnapshotWriter(OutputStream out, SnapshotHeader header) throws IOException {
+    NativeLoader.zstd();
+    zstd = new ZstdCompressCtx().setLevel(COMPRESSION_LEVEL);
     this.out = out;
     block = new FactBlock(header.isNamed());
     byte[] text = KeyValueText.of(header);

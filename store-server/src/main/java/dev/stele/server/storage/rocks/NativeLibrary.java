@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage.rocks;
 
+import dev.stele.snapshot.internal.NativeLoader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.jar.JarEntry;
 import java.util.zip.CRC32;
 import java.util.zip.CheckedInputStream;
+import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.RocksDB;
 import org.rocksdb.util.Environment;
 import org.slf4j.Logger;
@@ -36,7 +38,7 @@ public final class NativeLibrary {
   /**
    * Loads the library from {@code directory}. If it is missing there, or belongs to another
    * version, it is unpacked first. If the directory is not writable, or nothing may be run from it,
-   * RocksDB loads the library in its own way. Does nothing if this process has already loaded it.
+   * it falls back on {@link #load()}. Does nothing if this process has already loaded it.
    */
   public static synchronized void load(Path directory) {
     // Only the library knows its version.
@@ -51,12 +53,39 @@ public final class NativeLibrary {
     } catch (IOException | UnsatisfiedLinkError e) {
       LOG.atInfo()
           .addKeyValue("directory", directory)
-          .setCause(e)
           .log(
-              "cannot cache RocksDB's native library in {}; it is unpacked at every start",
-              directory);
+              "cannot cache RocksDB's native library in {}, so it is unpacked at every start: {}",
+              directory,
+              e.toString());
     }
-    RocksDB.loadLibrary();
+    load();
+  }
+
+  /**
+   * Loads the library from a temporary copy, unless this process has already loaded it.
+   *
+   * @throws IllegalStateException if no directory allows that
+   */
+  public static synchronized void load() {
+    if (RocksDB.rocksdbVersion() != null) {
+      return;
+    }
+    try {
+      NativeLoader.load(
+          "RocksDB",
+          System.getenv("ROCKSDB_SHAREDLIB_DIR"),
+          directory -> {
+            if (unpack(directory)) {
+              RocksDB.loadLibrary(List.of(directory.toString()));
+            } else {
+              NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
+              RocksDB.loadLibrary();
+            }
+          });
+    } catch (IOException e) {
+      // Without the cause, or it would be reported as a failure of the data directory's disk.
+      throw new IllegalStateException(e.getMessage());
+    }
   }
 
   /** Unpacks the library if necessary. Returns false if it is not in a jar. */
