@@ -27,6 +27,7 @@ import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.request.RequestLayer;
+import java.net.Socket;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -46,6 +47,7 @@ final class ArchitectureTest {
   private static final String CORE = "dev.stele.server.core..";
   private static final String PORT = "dev.stele.server.port..";
   private static final String COMMON = "dev.stele.server.common..";
+  private static final String NET = "dev.stele.server.net..";
   private static final String STORAGE = "dev.stele.server.storage..";
   private static final String CONSENSUS = "dev.stele.server.consensus..";
   private static final String LEASE = "dev.stele.server.lease..";
@@ -293,7 +295,22 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule grpcOnlyAtTheEdges =
-      onlyIn("io.grpc..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
+      onlyIn("io.grpc..", NET, TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
+
+  @ArchTest
+  static final ArchRule peerConnectionsComeFromOneFactory =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(NET, CONSOLE)
+          .should()
+          .accessTargetWhere(
+              describe(
+                  "creates a gRPC channel or a socket",
+                  access ->
+                      access.getName().matches("forTarget|forAddress|newChannelBuilder.*")
+                          || (access.getTargetOwner().isEquivalentTo(Socket.class)
+                              && access.getName().equals("<init>"))))
+          .because("they would use the JVM's proxy");
 
   @ArchTest
   static final ArchRule protobufOnlyAtTheEdges =

@@ -5,6 +5,7 @@ import dev.stele.tls.Authorities.Handshake;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.Proxy;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -462,7 +463,7 @@ public final class TlsContext implements ServerTls {
    */
   public void tryNode(String id, InetSocketAddress address, Duration timeout) throws IOException {
     int millis = Math.toIntExact(timeout.toMillis());
-    try (Socket plain = new Socket()) {
+    try (Socket plain = new Socket(Proxy.NO_PROXY)) {
       plain.connect(address, millis);
       plain.setSoTimeout(millis);
       SSLSocketFactory sockets = context(node(id)).getSocketFactory();

@@ -5,9 +5,14 @@ import com.google.common.util.concurrent.Uninterruptibles;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 
 /**
  * A named thread that does its work in steps, and sleeps while there is nothing to do.
@@ -64,11 +69,50 @@ public final class WorkerThread implements AutoCloseable {
 
   /** Creates daemon threads with this name, which do not delay process exit. */
   public static ThreadFactory named(String name) {
+    return daemons(() -> name);
+  }
+
+  /** Creates daemon threads whose names are {@code prefix} and a number. */
+  public static ThreadFactory numbered(String prefix) {
+    AtomicInteger number = new AtomicInteger();
+    return daemons(() -> prefix + number.incrementAndGet());
+  }
+
+  /**
+   * Creates daemon threads in the caller's thread group, which is that of its node. A pool starts
+   * its threads later, on whichever thread submits a task.
+   */
+  public static ThreadFactory daemons(Supplier<String> names) {
+    ThreadGroup node = Thread.currentThread().getThreadGroup();
     return task -> {
-      Thread thread = new Thread(task, name);
+      Thread thread = new Thread(node, task, names.get());
       thread.setDaemon(true);
       return thread;
     };
+  }
+
+  /** Reports {@code cause} as if it had ended the current thread, which stops the node. */
+  public static void report(Throwable cause) {
+    Thread thread = Thread.currentThread();
+    thread.getUncaughtExceptionHandler().uncaughtException(thread, cause);
+  }
+
+  /**
+   * Runs {@code task} repeatedly, with {@code delay} between runs. An error is {@link #report
+   * reported}: the executor would silently never run the task again.
+   */
+  public static ScheduledFuture<?> repeat(
+      ScheduledExecutorService timer, Duration first, Duration delay, Runnable task) {
+    Runnable reporting =
+        () -> {
+          try {
+            task.run();
+          } catch (Error e) {
+            report(e);
+          }
+        };
+    return timer.scheduleWithFixedDelay(
+        reporting, first.toNanos(), delay.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /** Starts the thread. */

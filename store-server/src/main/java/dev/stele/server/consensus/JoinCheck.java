@@ -6,6 +6,7 @@ import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Membership.Refused;
 import dev.stele.server.port.NodeAddress;
@@ -156,7 +157,7 @@ final class JoinCheck {
     int colon = node.raft().lastIndexOf(':');
     String host = node.raft().substring(0, colon).replaceAll("[\\[\\]]", "");
     int port = Integer.parseInt(node.raft().substring(colon + 1));
-    try (Socket socket = new Socket()) {
+    try (Socket socket = PeerChannels.socket()) {
       socket.connect(new InetSocketAddress(host, port), (int) PATIENCE.toMillis());
       return Optional.empty();
     } catch (IOException e) {

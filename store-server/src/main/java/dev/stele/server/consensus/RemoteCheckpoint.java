@@ -12,9 +12,9 @@ import dev.stele.proto.peer.v1.ReadCheckpointResponse;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.consensus.readindex.PeerCredentials;
 import dev.stele.server.consensus.readindex.PeerHeaders;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.LogPosition;
@@ -26,7 +26,6 @@ import dev.stele.server.port.Receiver.RefusedException;
 import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import io.grpc.stub.StreamObserver;
@@ -69,6 +68,7 @@ final class RemoteCheckpoint implements AutoCloseable {
 
   private final NodeAddress source;
   private final String groupId;
+  private final PeerChannels channels = new PeerChannels("stele-download");
   private final ManagedChannel channel;
   private final ClientInterceptor headers;
 
@@ -77,8 +77,8 @@ final class RemoteCheckpoint implements AutoCloseable {
     this.groupId = groupId;
     this.headers = PeerHeaders.of(identity, source.id());
     this.channel =
-        NettyChannelBuilder.forTarget(source.apiTarget(), PeerCredentials.of(tls, source))
-            .directExecutor()
+        channels
+            .to(source, tls.to(source.api()))
             .disableRetry()
             .maxInboundMessageSize(MANIFEST_MAX_BYTES)
             .flowControlWindow(WINDOW_BYTES)
@@ -210,6 +210,7 @@ final class RemoteCheckpoint implements AutoCloseable {
   @Override
   public void close() {
     channel.shutdownNow();
+    channels.close();
   }
 
   /**

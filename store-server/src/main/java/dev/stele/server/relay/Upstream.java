@@ -7,16 +7,14 @@ import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.consensus.readindex.PeerCredentials;
 import dev.stele.server.consensus.readindex.PeerHeaders;
-import dev.stele.server.port.NodeAddress;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.tls.CertificateProblem;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -37,6 +35,7 @@ final class Upstream implements AutoCloseable {
 
   private final String address;
   private final int generation;
+  private final PeerChannels channels = new PeerChannels("stele-upstream");
   private final ManagedChannel channel;
   private final Channel authenticated;
 
@@ -44,12 +43,9 @@ final class Upstream implements AutoCloseable {
     this.address = address;
     generation = setup.tls().generation();
     channel =
-        NettyChannelBuilder.forTarget(
-                new NodeAddress("", address, "").apiTarget(),
-                PeerCredentials.ofAnyNode(setup.tls(), address))
-            .directExecutor()
+        channels
+            .toAnyNode(address, setup.tls().to(address))
             .disableRetry()
-            .disableServiceConfigLookUp()
             .maxInboundMessageSize(RESPONSE_MAX_BYTES)
             .build();
     authenticated = ClientInterceptors.intercept(channel, PeerHeaders.of(setup.identity(), ""));
@@ -97,6 +93,7 @@ final class Upstream implements AutoCloseable {
   @Override
   public void close() {
     channel.shutdownNow();
+    channels.close();
   }
 
   /** Why a node does not bring the relay up to date. */

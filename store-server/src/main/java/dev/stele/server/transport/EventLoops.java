@@ -1,20 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport;
 
-import io.grpc.netty.shaded.io.netty.channel.Channel;
+import dev.stele.server.net.LoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
-import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.IoHandlerFactory;
-import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollServerSocketChannel;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
-import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
-import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import io.grpc.netty.shaded.io.netty.util.concurrent.EventExecutor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -23,22 +16,17 @@ import java.util.concurrent.TimeUnit;
 public final class EventLoops implements AutoCloseable {
   private static final long CLOSE_TIMEOUT_MILLIS = 2_000;
 
-  private final EventLoopGroup group;
+  private final LoopGroup group;
 
   /**
    * @param name prefix of the names of the threads
    */
   public EventLoops(String name, int threads) {
-    IoHandlerFactory pollers =
-        Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
-    group =
-        new MultiThreadIoEventLoopGroup(
-            threads,
-            new DefaultThreadFactory(name, true),
-            loop -> new FairIoHandler(pollers.newHandler(loop)));
+    IoHandlerFactory pollers = LoopGroup.pollers();
+    group = new LoopGroup(name, threads, loop -> new FairIoHandler(pollers.newHandler(loop)));
   }
 
-  public EventLoopGroup group() {
+  public LoopGroup group() {
     return group;
   }
 
@@ -56,10 +44,6 @@ public final class EventLoops implements AutoCloseable {
   /** Runs tasks later. They must not block. */
   public ScheduledExecutorService timer() {
     return group;
-  }
-
-  public Class<? extends Channel> clientChannel() {
-    return Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class;
   }
 
   /** Creates a listening channel. */

@@ -14,6 +14,7 @@ import dev.stele.proto.peer.v1.PeerGrpc.PeerStub;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQuestions;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Membership.Nodes;
 import dev.stele.server.port.NodeAddress;
@@ -28,7 +29,6 @@ import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.StreamObserver;
 import java.util.Collection;
 import java.util.HashMap;
@@ -57,6 +57,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
   private volatile @Nullable Nodes roster;
   private volatile @Nullable List<NodeAddress> followed;
   private volatile int followedTls;
+  private final PeerChannels channels = new PeerChannels("stele-confirm");
   private boolean closed;
 
   public ConfirmationChannels(PeerIdentity identity, String groupId, Ticker ticker, NodeTls tls) {
@@ -209,7 +210,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
    */
   public CompletableFuture<Optional<String>> introduction(
       NodeAddress node, String challenge, long deadlineNanos) {
-    PeerLink stranger = new PeerLink(node, tls, PeerHeaders.challenge(challenge), ticker);
+    PeerLink stranger = new PeerLink(channels, node, tls, PeerHeaders.challenge(challenge), ticker);
     return once(stranger, BelongingRequest.getDefaultInstance(), deadlineNanos)
         .handle(
             (answer, failure) -> {
@@ -231,7 +232,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
   }
 
   private PeerLink link(NodeAddress node) {
-    return new PeerLink(node, tls, PeerHeaders.of(identity, node.id()), ticker);
+    return new PeerLink(channels, node, tls, PeerHeaders.of(identity, node.id()), ticker);
   }
 
   private static CompletableFuture<BelongingResponse> once(
@@ -247,6 +248,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     closed = true;
     links.values().forEach(PeerLink::close);
     links = Map.of();
+    channels.close();
   }
 
   /** The connection to one other node. */
@@ -267,16 +269,20 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     private final PeerStub stub;
     private final AtomicLong lastReconnectNanos;
 
-    PeerLink(NodeAddress node, NodeTls tls, ClientInterceptor headers, Ticker ticker) {
+    PeerLink(
+        PeerChannels channels,
+        NodeAddress node,
+        NodeTls tls,
+        ClientInterceptor headers,
+        Ticker ticker) {
       this.target = node.api();
       this.secured = tls.to(node.api()).isPresent();
       this.generation = tls.generation();
       this.ticker = ticker;
       lastReconnectNanos = new AtomicLong(ticker.nanos() - RECONNECT_NANOS);
-      // Answers are handled on the thread that reads them: handing them over would cost more.
       channel =
-          NettyChannelBuilder.forTarget(node.apiTarget(), PeerCredentials.of(tls, node))
-              .directExecutor()
+          channels
+              .to(node, tls.to(node.api()))
               .disableRetry()
               .keepAliveTime(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)
               .keepAliveTimeout(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)

@@ -9,6 +9,7 @@ import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
@@ -22,23 +23,16 @@ import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
-import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.ClientStreamTracer;
 import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.Drainable;
-import io.grpc.InsecureChannelCredentials;
 import io.grpc.KnownLength;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.io.ByteArrayInputStream;
@@ -58,7 +52,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -127,6 +120,7 @@ public final class PeerClient implements AutoCloseable {
   }
 
   private final EventLoops loops;
+  private final PeerChannels channels;
   private final Ticker ticker;
   private final PeerIdentity identity;
   private final NodeTls tls;
@@ -139,6 +133,7 @@ public final class PeerClient implements AutoCloseable {
   public PeerClient(EventLoops loops, Ticker ticker, PeerIdentity identity, NodeTls tls) {
     this.tls = tls;
     this.loops = loops;
+    channels = new PeerChannels(loops.group());
     this.ticker = ticker;
     this.identity = identity;
     batcher = new ForwardBatcher(this::send, loops::executeAfterTurn, ticker);
@@ -162,22 +157,6 @@ public final class PeerClient implements AutoCloseable {
       ForwardWindow window) {}
 
   /** The remote node must present the certificate of {@code id}. */
-  private static ChannelCredentials credentials(Optional<TlsContext> encryption, String id) {
-    return encryption.map(own -> encrypted(own, id)).orElseGet(InsecureChannelCredentials::create);
-  }
-
-  /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
-  private static ChannelCredentials encrypted(TlsContext own, String id) {
-    try {
-      SslContextBuilder builder =
-          SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
-      return NettySslContextChannelCredentials.create(
-          GrpcSslContexts.configure(builder, SslProvider.JDK).build());
-    } catch (SSLException e) {
-      throw new IllegalStateException("the JDK has no TLS for gRPC", e);
-    }
-  }
-
   /**
    * A connection to {@code node}. It is opened when it is first used, and again when this node has
    * a new certificate, because the old one may be denied next.
@@ -216,11 +195,8 @@ public final class PeerClient implements AutoCloseable {
 
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
     return new Connection(
-        NettyChannelBuilder.forTarget(node.apiTarget(), credentials(encryption, node.id()))
-            .eventLoopGroup(loops.group())
-            .channelType(loops.clientChannel())
-            .directExecutor()
-            .disableServiceConfigLookUp()
+        channels
+            .to(node, encryption)
             .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
             .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
             .build(),
@@ -427,6 +403,7 @@ public final class PeerClient implements AutoCloseable {
   public void close() {
     connections.values().forEach(connection -> connection.channel().shutdownNow());
     retired.forEach(ManagedChannel::shutdownNow);
+    channels.close();
   }
 
   /**

@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.consensus.ratis.transport.TransportThreads.HostPort;
+import dev.stele.server.net.PeerChannels;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.Socket;
@@ -142,7 +143,7 @@ final class LeaderFailureDetector {
    * Whether the host refuses connections to this address. No response does not count as a refusal.
    */
   private static boolean refuses(HostPort address) {
-    try (Socket socket = new Socket()) {
+    try (Socket socket = PeerChannels.socket()) {
       socket.connect(address.resolve(), CONNECT_MILLIS);
       return false;
     } catch (ConnectException refused) {

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.common.WorkerThread;
 import java.net.InetSocketAddress;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
@@ -9,12 +12,17 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Supplier;
 import org.apache.ratis.thirdparty.io.netty.bootstrap.Bootstrap;
 import org.apache.ratis.thirdparty.io.netty.bootstrap.ServerBootstrap;
+import org.apache.ratis.thirdparty.io.netty.channel.Channel;
+import org.apache.ratis.thirdparty.io.netty.channel.ChannelFactory;
+import org.apache.ratis.thirdparty.io.netty.channel.ChannelFuture;
+import org.apache.ratis.thirdparty.io.netty.channel.ChannelHandlerContext;
+import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandlerAdapter;
 import org.apache.ratis.thirdparty.io.netty.channel.ChannelOption;
 import org.apache.ratis.thirdparty.io.netty.channel.EventLoop;
 import org.apache.ratis.thirdparty.io.netty.channel.EventLoopGroup;
+import org.apache.ratis.thirdparty.io.netty.channel.ServerChannel;
 import org.apache.ratis.thirdparty.io.netty.channel.WriteBufferWaterMark;
 import org.apache.ratis.thirdparty.io.netty.channel.epoll.Epoll;
 import org.apache.ratis.thirdparty.io.netty.channel.epoll.EpollEventLoopGroup;
@@ -49,6 +57,11 @@ final class TransportThreads {
   private final ThreadPoolExecutor blocking;
   private final int connectMillis;
 
+  /** An event loop that ends after an error leaves its sockets open. */
+  private final Set<Channel> open = ConcurrentHashMap.newKeySet();
+
+  private volatile boolean closing;
+
   TransportThreads(String selfId, long connectNanos) {
     connectMillis = (int) TimeUnit.NANOSECONDS.toMillis(connectNanos);
     asking = group("stele-raft-out-" + selfId);
@@ -61,23 +74,31 @@ final class TransportThreads {
             IDLE_SECONDS,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(MAX_BLOCKED),
-            threads(() -> "stele-raft-work" + count.incrementAndGet() + "-" + selfId));
+            WorkerThread.daemons(() -> "stele-raft-work" + count.incrementAndGet() + "-" + selfId));
     blocking.allowCoreThreadTimeOut(true);
   }
 
-  private static EventLoopGroup group(String name) {
-    ThreadFactory threads = threads(() -> name);
+  /** Netty only logs an error that ends an event loop, so the thread reports its own end. */
+  private EventLoopGroup group(String name) {
+    ThreadFactory named = WorkerThread.named(name);
+    ThreadFactory threads =
+        loop ->
+            named.newThread(
+                () -> {
+                  loop.run();
+                  if (!closing) {
+                    throw new IllegalStateException("the event loop ended after an error");
+                  }
+                });
     return Epoll.isAvailable()
         ? new EpollEventLoopGroup(1, threads)
         : new NioEventLoopGroup(1, threads);
   }
 
-  private static ThreadFactory threads(Supplier<String> name) {
-    return task -> {
-      Thread thread = new Thread(task, name.get());
-      thread.setDaemon(true);
-      return thread;
-    };
+  private <C extends Channel> C tracked(C channel) {
+    open.add(channel);
+    ChannelFuture unused = channel.closeFuture().addListener(closed -> open.remove(channel));
+    return channel;
   }
 
   /** The event loop for all requests of this node. */
@@ -100,9 +121,11 @@ final class TransportThreads {
   }
 
   Bootstrap client() {
+    ChannelFactory<Channel> sockets =
+        () -> tracked(Epoll.isAvailable() ? new EpollSocketChannel() : new NioSocketChannel());
     return new Bootstrap()
         .group(asking)
-        .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
+        .channelFactory(sockets)
         .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, connectMillis)
         .option(ChannelOption.TCP_NODELAY, true)
         .option(ChannelOption.SO_KEEPALIVE, true)
@@ -110,10 +133,22 @@ final class TransportThreads {
   }
 
   ServerBootstrap server() {
+    ChannelFactory<ServerChannel> listeners =
+        () ->
+            tracked(
+                Epoll.isAvailable()
+                    ? new EpollServerSocketChannel()
+                    : new NioServerSocketChannel());
     return new ServerBootstrap()
         .group(asked)
-        .channel(
-            Epoll.isAvailable() ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
+        .channelFactory(listeners)
+        .handler(
+            new ChannelInboundHandlerAdapter() {
+              @Override
+              public void channelRead(ChannelHandlerContext context, Object accepted) {
+                context.fireChannelRead(tracked((Channel) accepted));
+              }
+            })
         .option(ChannelOption.SO_BACKLOG, BACKLOG)
         .option(ChannelOption.SO_REUSEADDR, true)
         .childOption(ChannelOption.TCP_NODELAY, true)
@@ -122,6 +157,7 @@ final class TransportThreads {
 
   /** Stops all threads, and drops tasks that have not started. Blocks for a few seconds at most. */
   void close() {
+    closing = true;
     blocking.shutdownNow();
     Future<?> unusedAskingEnd = asking.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
     Future<?> unusedAskedEnd = asked.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
@@ -131,6 +167,9 @@ final class TransportThreads {
       boolean unusedBlocking = blocking.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+    if (asking.isTerminated() && asked.isTerminated()) {
+      open.stream().filter(Channel::isOpen).forEach(left -> left.unsafe().closeForcibly());
     }
   }
 

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.net;
+
+import dev.stele.server.common.WorkerThread;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.IoEventLoop;
+import io.grpc.netty.shaded.io.netty.channel.IoHandlerFactory;
+import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.grpc.netty.shaded.io.netty.channel.SingleThreadIoEventLoop;
+import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
+import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
+import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
+import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.Executor;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Event loops that report an error and continue. Netty's would end without telling anybody, and
+ * leave their sockets open, so the node could neither stop nor restart on the same ports.
+ */
+public final class LoopGroup extends MultiThreadIoEventLoopGroup {
+  private static final long RETRY_NANOS = 100_000_000;
+
+  /**
+   * @param name prefix of the names of the threads
+   */
+  public LoopGroup(String name, int threads, IoHandlerFactory pollers) {
+    super(
+        threads,
+        new DefaultThreadFactory(
+            name, true, Thread.NORM_PRIORITY, Thread.currentThread().getThreadGroup()),
+        pollers);
+  }
+
+  /** The fastest poller of this platform. */
+  public static IoHandlerFactory pollers() {
+    return Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
+  }
+
+  /** The type of outgoing connection that works with {@link #pollers}. */
+  public static Class<? extends Channel> clientChannel() {
+    return Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class;
+  }
+
+  @Override
+  protected IoEventLoop newChild(Executor threads, IoHandlerFactory pollers, Object... unused) {
+    return new SingleThreadIoEventLoop(this, threads, pollers) {
+      @Override
+      protected void run() {
+        while (true) {
+          try {
+            super.run();
+            return;
+          } catch (RuntimeException | Error e) {
+            WorkerThread.report(e);
+            if (isShutdown()) {
+              return;
+            }
+            LockSupport.parkNanos(RETRY_NANOS);
+          }
+        }
+      }
+    };
+  }
+}
