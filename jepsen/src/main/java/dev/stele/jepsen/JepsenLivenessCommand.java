@@ -3,6 +3,7 @@ package dev.stele.jepsen;
 
 import dev.stele.cli.CliException;
 import dev.stele.jepsen.liveness.LivenessRun;
+import dev.stele.jepsen.liveness.Outage;
 import dev.stele.jepsen.sandbox.Sandbox;
 import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import java.io.IOException;
@@ -16,6 +17,8 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -43,6 +46,8 @@ public final class JepsenLivenessCommand extends SandboxCommand {
   private static final int PASSED = 0;
   private static final int VIOLATED = 1;
   private static final int INVALID = 3;
+  private static final String FAULTS =
+      Stream.of(Outage.values()).map(Outage::optionName).collect(Collectors.joining(","));
 
   @Option(
       names = "--duration",
@@ -63,6 +68,12 @@ public final class JepsenLivenessCommand extends SandboxCommand {
   private long seed = ThreadLocalRandom.current().nextInt(1_000_000);
 
   @Option(
+      names = "--fault",
+      paramLabel = "NAME,…",
+      description = "The faults to choose from, such as hung-disk,killed (default: all).")
+  private String faults = FAULTS;
+
+  @Option(
       names = "--server",
       paramLabel = "FILE",
       description = "The 'stele' launcher of another build to test (default: this one).")
@@ -78,6 +89,8 @@ public final class JepsenLivenessCommand extends SandboxCommand {
   int run() throws IOException, InterruptedException, SandboxException {
     requireInRange("--duration", duration, 1);
     requireInRange("--bound", bound, 1);
+    List<Outage> outages =
+        Stream.of(faults.split(",", -1)).map(JepsenLivenessCommand::outage).toList();
     if (server != null && !Files.isExecutable(terminal().resolve(server))) {
       throw CliException.badInput(
           "--server",
@@ -88,7 +101,7 @@ public final class JepsenLivenessCommand extends SandboxCommand {
     Path folder = Files.createDirectories(terminal().resolve(out).toAbsolutePath());
     if (Sandbox.isInside(terminal().environment())) {
       endWithInput();
-      return run(nodes, Files.createTempDirectory(folder, "seed-" + seed + "-"));
+      return run(nodes, outages, Files.createTempDirectory(folder, "seed-" + seed + "-"));
     }
     // Its proxies can delay traffic on any kernel, and need no privileges.
     return Sandbox.LOOPBACK.run(
@@ -99,12 +112,24 @@ public final class JepsenLivenessCommand extends SandboxCommand {
             "--duration=" + duration.toSeconds() + "s",
             "--bound=" + bound.toSeconds() + "s",
             "--seed=" + seed,
+            "--fault=" + faults,
             "--server=" + nodes,
             "--out=" + folder),
         true);
   }
 
-  private int run(Path nodes, Path folder) throws IOException, InterruptedException {
+  private static Outage outage(String name) {
+    return Stream.of(Outage.values())
+        .filter(outage -> outage.optionName().equals(name))
+        .findFirst()
+        .orElseThrow(
+            () ->
+                CliException.badInput(
+                    "--fault", "must be among " + FAULTS + ", but has '" + name + "'"));
+  }
+
+  private int run(Path nodes, List<Outage> outages, Path folder)
+      throws IOException, InterruptedException {
     try (PrintWriter report =
         new PrintWriter(Files.newBufferedWriter(folder.resolve("report.txt")), true)) {
       Consumer<String> history =
@@ -116,7 +141,7 @@ public final class JepsenLivenessCommand extends SandboxCommand {
       try {
         List<String> violations =
             new LivenessRun(nodes, folder, terminal().environment(), history)
-                .run(seed, duration, bound);
+                .run(seed, outages, duration, bound);
         violations.forEach(violation -> history.accept("FAILED: " + violation));
         if (!violations.isEmpty()) {
           return VIOLATED;

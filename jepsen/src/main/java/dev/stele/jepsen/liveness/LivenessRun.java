@@ -62,14 +62,14 @@ public final class LivenessRun {
     String options = JAVA_OPTIONS + environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
     SandboxCluster.Plan plan =
         new SandboxCluster.Plan(
-            launcher,
+            GrayFaults.withFewDescriptors(launcher, folder),
             environment,
             Nodes.VOTERS,
             SETTINGS,
             Map.of(Sandbox.JAVA_OPTIONS, options),
             folder.resolve("logs"),
             false,
-            false,
+            true,
             false,
             false,
             false,
@@ -82,11 +82,12 @@ public final class LivenessRun {
   /**
    * Starts rounds for {@code duration}, or until one fails.
    *
+   * @param outages the faults to choose from
    * @param bound for each condition of progress
    * @return the violations; empty if the run passed
    * @throws IOException if the run proves nothing
    */
-  public List<String> run(long seed, Duration duration, Duration bound)
+  public List<String> run(long seed, List<Outage> outages, Duration duration, Duration bound)
       throws IOException, InterruptedException {
     for (ServerNode node : cluster.nodes()) {
       node.start();
@@ -108,8 +109,8 @@ public final class LivenessRun {
       try {
         for (int round = 0; round == 0 || System.nanoTime() - until < 0; round++) {
           Duration roundTrip = shapeLinks(nodes, round);
-          new Round(nodes, client, progress, roundTrip, new Random(random.nextLong()), history)
-              .run();
+          Random choices = new Random(random.nextLong());
+          new Round(nodes, client, progress, roundTrip, outages, choices, history).run();
         }
       } catch (Violation violation) {
         violations.add(violation.getMessage());

@@ -2,6 +2,7 @@
 package dev.stele.jepsen.liveness;
 
 import dev.stele.jepsen.sandbox.ServerNode;
+import java.io.Closeable;
 import org.jspecify.annotations.Nullable;
 
 /** A server process, and what the run knows about it. */
@@ -9,6 +10,9 @@ final class Node {
   final ServerNode server;
   Membership membership;
   @Nullable Outage outage;
+
+  /** Ends the outage, if it is one of the {@link GrayFaults}. */
+  Closeable cure = () -> {};
 
   /** Whether it joined or had an outage in this round, so that its state may be incomplete. */
   boolean disturbed;
@@ -28,23 +32,16 @@ final class Node {
     OUTSIDE
   }
 
-  /** A fault of one node. Clients still reach a node that is cut off from its peers. */
-  enum Outage {
-    KILLED("is killed"),
-    PAUSED("is paused"),
-    ISOLATED("is cut off from its peers"),
-    DEAF("receives nothing from its peers"),
-    MUTE("cannot send to its peers");
-
-    final String description;
-
-    Outage(String description) {
-      this.description = description;
-    }
-  }
-
   String id() {
     return server.id();
+  }
+
+  boolean mayLead() {
+    return outage == null || outage.mayLead();
+  }
+
+  boolean hasExitedWithoutCause() {
+    return server.hasFailed() && (outage == null || !outage.mayExit());
   }
 
   boolean isMember() {

@@ -2,7 +2,6 @@
 package dev.stele.jepsen.liveness;
 
 import dev.stele.jepsen.liveness.Node.Membership;
-import dev.stele.jepsen.liveness.Node.Outage;
 import dev.stele.jepsen.sandbox.LoopbackNetwork;
 import dev.stele.jepsen.sandbox.Network;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
@@ -29,12 +28,14 @@ final class Nodes {
 
   private final SandboxCluster cluster;
   private final LoopbackNetwork network;
+  private final GrayFaults gray;
   private final Consumer<String> history;
   private final List<Node> all = new ArrayList<>();
 
   Nodes(SandboxCluster cluster, Consumer<String> history) {
     this.cluster = cluster;
     this.network = (LoopbackNetwork) cluster.network();
+    this.gray = new GrayFaults(cluster);
     this.history = history;
     cluster.nodes().forEach(server -> all.add(new Node(server, Membership.VOTER)));
   }
@@ -111,6 +112,7 @@ final class Nodes {
     } else if (outage == Outage.PAUSED) {
       signal(node.server, "STOP");
     }
+    node.cure = gray.begin(node.server, outage);
     cutLinks();
   }
 
@@ -121,7 +123,12 @@ final class Nodes {
       return;
     }
     node.outage = null;
-    if (outage == Outage.KILLED) {
+    cure(node);
+    if (outage.mayExit()) {
+      // It may be about to exit.
+      node.server.kill();
+    }
+    if (outage == Outage.KILLED || outage.mayExit()) {
       node.server.start();
       if (node.isMember()) {
         node.server.awaitListening(START_TIMEOUT);
@@ -131,6 +138,18 @@ final class Nodes {
     }
     cutLinks();
     history.accept(node + " is back");
+  }
+
+  private static void cure(Node node) throws IOException {
+    try {
+      node.cure.close();
+    } catch (IOException failed) {
+      // An exited process can't be resumed.
+      if (node.server.isAlive()) {
+        throw failed;
+      }
+    }
+    node.cure = () -> {};
   }
 
   /** A removed node may exit at any moment. */
@@ -147,6 +166,7 @@ final class Nodes {
   /** Kills a node that is no longer in the cluster, and frees its address and its disk space. */
   void discard(Node node) throws IOException {
     node.server.kill();
+    cure(node);
     all.remove(node);
     cutLinks();
     Tools.run("rm", "-rf", node.server.data().toString());

@@ -8,6 +8,7 @@ import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.PutOptions;
+import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
 import dev.stele.client.StateComparison;
 import dev.stele.client.StoreClient;
@@ -91,7 +92,7 @@ final class Progress {
     try (StoreClient observer =
         StoreClient.builder().endpoints(endpoints).discovery(false).build()) {
       Supplier<ClusterStatus> status = () -> observer.cluster().status().join();
-      await("a leader is elected", status, it -> hasLeader(it, nodes.reachable()));
+      await("a fit node leads", status, it -> hasLeader(it, nodes.where(Node::mayLead)));
       Written written =
           await(
               "a write is acknowledged",
@@ -112,7 +113,32 @@ final class Progress {
     for (Node node : members) {
       requireCurrent("the watch at " + node, Objects.requireNonNull(pinned.get(node)));
     }
+    // A node at its connection limit is ready for the clients that it has.
+    for (Node node : nodes.where(node -> node.isMember() && node.outage != Outage.CROWDED)) {
+      await(node + " is not ready, or else serves", () -> servesIfReady(node), it -> it);
+    }
     history.accept(members + " serve after " + secondsSince(began) + ", led by " + lastLeader);
+  }
+
+  /** A ready node has delivered the latest write to its watch, and serves a linearizable read. */
+  private boolean servesIfReady(Node node) {
+    if (!node.server.isReady()) {
+      return true;
+    }
+    if (Objects.requireNonNull(pinned.get(node)).position() < revision) {
+      return false;
+    }
+    try (StoreClient reader =
+        StoreClient.builder().endpoints(List.of(node.server.endpoint())).discovery(false).build()) {
+      return reader
+              .facts()
+              .raw()
+              .get(Keys.bytes(PROBE), ReadMode.linearizable())
+              .join()
+              .info()
+              .revision()
+          >= revision;
+    }
   }
 
   private static boolean hasLeader(ClusterStatus status, List<Node> among) {
@@ -195,7 +221,7 @@ final class Progress {
       throws InterruptedException, Violation {
     long until = System.nanoTime() + bound.toNanos();
     while (true) {
-      for (Node node : nodes.where(node -> node.isMember() && node.server.hasFailed())) {
+      for (Node node : nodes.where(node -> node.isMember() && node.hasExitedWithoutCause())) {
         throw new Violation(node + " has exited by itself; see its log");
       }
       String seen;

@@ -6,7 +6,6 @@ import dev.stele.client.Keys;
 import dev.stele.client.PutOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.jepsen.liveness.Node.Membership;
-import dev.stele.jepsen.liveness.Node.Outage;
 import dev.stele.jepsen.sandbox.Network;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import java.io.IOException;
@@ -42,6 +41,7 @@ final class Round {
   private final StoreClient client;
   private final Cluster cluster;
   private final Progress progress;
+  private final List<Outage> outages;
   private final Random random;
   private final Consumer<String> history;
 
@@ -53,6 +53,7 @@ final class Round {
       StoreClient client,
       Progress progress,
       Duration roundTrip,
+      List<Outage> outages,
       Random random,
       Consumer<String> history) {
     this.nodes = nodes;
@@ -60,6 +61,7 @@ final class Round {
     this.cluster = client.cluster();
     this.progress = progress;
     this.changeMillis = 300 + 12 * (int) roundTrip.toMillis();
+    this.outages = outages;
     this.random = random;
     this.history = history;
   }
@@ -209,7 +211,7 @@ final class Round {
   }
 
   private void impair(Node node) throws IOException {
-    nodes.impair(node, pick(List.of(Outage.values())));
+    nodes.impair(node, pick(outages));
   }
 
   private boolean oneIn(int chances) {

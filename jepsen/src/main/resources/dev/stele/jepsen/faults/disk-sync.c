@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SECOND 1000000000LL
+#define STEP 50000000LL
 
 static volatile int64_t *told;
 
@@ -30,8 +30,11 @@ __attribute__((constructor)) static void begin(void) {
 static int spoilt(void) {
   if (!told || (!told[0] && !told[1])) return 0;
   __atomic_add_fetch(&told[2], 1, __ATOMIC_RELAXED);
-  struct timespec longer = {told[0] / SECOND, told[0] % SECOND};
-  nanosleep(&longer, 0);
+  // In steps, so that a sync that hangs returns when the fault is healed.
+  for (int64_t slept = 0, left; (left = told[0] - slept) > 0; slept += STEP) {
+    struct timespec step = {0, left < STEP ? left : STEP};
+    nanosleep(&step, 0);
+  }
   if (!told[1]) return 0;
   errno = EIO;
   return 1;
