@@ -254,7 +254,8 @@ storage:
   # STELE_STORAGE_BLOCK_CACHE: a size from 1MiB to 64GiB
   block-cache: 8MiB
 
-  # Off-heap memory for caching frequently written facts.
+  # Off-heap memory for caching frequently written facts. Lowered at startup to fit into the JVM's
+  # direct memory.
   # STELE_STORAGE_ROW_CACHE: a size from 0B to 1GiB
   row-cache: 8MiB
 

@@ -163,6 +163,9 @@ final class FaultPolicies {
     private static final List<String> FULL_BY_THEIR_WORDS =
         List.of("No space left on device", "Disk quota exceeded");
 
+    /** The text of both EMFILE and ENFILE. */
+    private static final String NO_DESCRIPTORS = "Too many open files";
+
     private static final int LONGEST_CHAIN = 32;
 
     /**
@@ -185,6 +188,14 @@ final class FaultPolicies {
         return Optional.empty();
       }
       String words = String.valueOf(chain.get(chain.size() - 1).getMessage());
+      if (chain.stream().anyMatch(e -> String.valueOf(e.getMessage()).contains(NO_DESCRIPTORS))) {
+        return Optional.of(
+            new DiskFault(
+                false,
+                ("no file descriptor is left: %s (%s). Raise the limit with `ulimit -n` or LimitNOFILE,"
+                        + " or the system's fs.file-max, and restart this node. Its data is intact")
+                    .formatted(failed, words)));
+      }
       Optional<FreeSpace.Least> room = room(disk);
       boolean full =
           FULL_BY_THEIR_WORDS.stream().anyMatch(words::contains)

@@ -6,6 +6,7 @@ import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.common.NodeTls;
+import dev.stele.server.common.OpenFiles;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.diagnostics.HttpListener.HttpSettings;
@@ -86,7 +87,7 @@ final class PartSettings {
         defaults.readers(),
         defaults.maxCallsPerConnection(),
         defaults.maxMetadataBytes(),
-        ProcessLimits.connections(wantedConnections(config), ProcessLimits.maxOpenFiles()),
+        OpenFiles.ofThisProcess().connections(wantedConnections(config)),
         config.node().stopTimeout(),
         config.etcd().listen().map(at -> etcd(config, at)),
         config.web().listen().map(at -> web(config.web(), at)));

@@ -3,15 +3,14 @@ package dev.stele.server.boot;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import com.sun.management.OperatingSystemMXBean;
-import com.sun.management.UnixOperatingSystemMXBean;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.OpenFiles;
 import dev.stele.server.memory.HeapShares;
+import dev.stele.server.storage.StorageSettings;
 import java.lang.management.ManagementFactory;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * The limits of this process outside the heap, and what fits into them. A limit that the platform
@@ -20,12 +19,7 @@ import java.util.Optional;
  * @param directBytes the JVM's limit on direct buffers
  * @param memoryBytes the memory of the container, or else of the machine
  */
-record ProcessLimits(long openFiles, long heapBytes, long directBytes, long memoryBytes) {
-  /** 512 files of RocksDB, and the jars, event loops, peers, probes and the Raft log. */
-  static final int RESERVED_FILES = 896;
-
-  static final int MIN_OPEN_FILES = 1_024;
-
+record ProcessLimits(OpenFiles openFiles, long heapBytes, long directBytes, long memoryBytes) {
   /** The direct buffers of the Raft log and of the connections between nodes. */
   private static final long RAFT_DIRECT_BYTES = 32L << 20;
 
@@ -35,26 +29,18 @@ record ProcessLimits(long openFiles, long heapBytes, long directBytes, long memo
   /** Code, classes, stacks and the garbage collector's tables. */
   private static final long JVM_BYTES = 128L << 20;
 
-  /** A row cache up to this size fits beside any workable heap. */
-  private static final long SMALL_CACHE_BYTES = 8L << 20;
+  /** No cache is lowered below its default. */
+  private static final StorageSettings DEFAULTS = StorageSettings.defaults();
 
   static ProcessLimits ofThisProcess() {
     long heap = Runtime.getRuntime().maxMemory();
     return new ProcessLimits(
-        maxOpenFiles(),
+        OpenFiles.ofThisProcess(),
         heap,
         maxDirectBytes(heap),
         ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
             ? system.getTotalMemorySize()
             : Long.MAX_VALUE);
-  }
-
-  static long maxOpenFiles() {
-    // "Unlimited" is reported as a negative number.
-    return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
-            && unix.getMaxFileDescriptorCount() > 0
-        ? unix.getMaxFileDescriptorCount()
-        : Long.MAX_VALUE;
   }
 
   private static long maxDirectBytes(long heapBytes) {
@@ -64,73 +50,101 @@ record ProcessLimits(long openFiles, long heapBytes, long directBytes, long memo
     return set == 0 ? heapBytes : set;
   }
 
-  /** As many of the {@code wanted} client connections as leave the store its descriptors. */
-  static int connections(int wanted, long openFiles) {
-    return (int) Math.min(wanted, Math.max(openFiles, MIN_OPEN_FILES) - RESERVED_FILES);
+  /**
+   * Why no setting helps. A heap that merely exceeds the memory works under a light load, but the
+   * garbage collector cycles through more than half of it under any load.
+   */
+  Optional<String> refusal() {
+    return heapBytes / 2 > memoryBytes ? Optional.of(memoryShortage(heapBytes)) : Optional.empty();
   }
 
-  /** Why a node with these settings would run out of something, and what to change. */
-  Optional<String> refusal(StoreConfig.Storage storage) {
-    if (openFiles < MIN_OPEN_FILES) {
-      return Optional.of(
-          "the limit of open files must be at least %s, but is %s. Raise it with `ulimit -n` or LimitNOFILE"
-              .formatted(MIN_OPEN_FILES, openFiles));
-    }
-    long cacheRoom = cacheRoom(new HeapShares(heapBytes).clients());
-    if (storage.rowCacheBytes() > cacheRoom) {
-      return Optional.of(
-          ("storage.row-cache is %s MiB, but only %s MiB of the JVM's direct memory are free for it."
-                  + " Lower it, or raise STELE_SERVER_HEAP or -XX:MaxDirectMemorySize")
-              .formatted(storage.rowCacheBytes() >> 20, cacheRoom >> 20));
-    }
-    return memoryShortage(storage, 0);
-  }
-
-  /** What works at first, but not at the configured capacity. */
-  List<String> warnings(StoreConfig.Storage storage, int wantedConnections) {
-    List<String> warnings = new ArrayList<>();
-    int allowed = connections(wantedConnections, openFiles);
-    if (allowed < wantedConnections) {
-      warnings.add(
+  /**
+   * Lowers the caches to what fits.
+   *
+   * @param warnings receives each change, and each shortage that remains
+   */
+  StoreConfig fit(StoreConfig config, Consumer<String> warnings) {
+    int wanted = PartSettings.wantedConnections(config);
+    if (openFiles.connections(wanted) < wanted) {
+      warnings.accept(
           ("the limit of %s open files allows only %s of %s client connections. Raise it to %s with"
                   + " `ulimit -n` or LimitNOFILE, or lower api.max-connections")
               .formatted(
-                  openFiles, allowed, wantedConnections, wantedConnections + RESERVED_FILES));
+                  openFiles.limit(),
+                  openFiles.connections(wanted),
+                  wanted,
+                  OpenFiles.neededFor(wanted)));
     }
+    StoreConfig.Storage storage = config.storage();
+    Cache rows = new Cache("storage.row-cache", storage.rowCacheBytes(), DEFAULTS.rowCacheBytes());
+    Cache blocks =
+        new Cache("storage.block-cache", storage.blockCacheBytes(), DEFAULTS.blockCacheBytes());
+    Cache writes =
+        new Cache("storage.write-buffer", storage.writeBufferBytes(), DEFAULTS.writeBufferBytes());
+    rows.lower(
+        freeDirectBytes(),
+        "the JVM's direct memory. Raise STELE_SERVER_HEAP, or -XX:MaxDirectMemorySize in"
+            + " STELE_JAVA_OPTS",
+        warnings);
+    fitIntoMemory(List.of(rows, blocks, writes), warnings);
+    return config.withCaches(blocks.bytes, rows.bytes, writes.bytes);
+  }
+
+  private long freeDirectBytes() {
     HeapShares shares = new HeapShares(heapBytes);
-    long cacheRoom = cacheRoom(shares.clients() + shares.moreConnections() + LEASE_NAMES_BYTES);
-    if (storage.rowCacheBytes() > cacheRoom) {
-      warnings.add(
-          ("storage.row-cache is %s MiB, but thousands of connections and leases may leave only %s"
-                  + " MiB of the JVM's direct memory for it. Lower it, or raise STELE_SERVER_HEAP or"
-                  + " -XX:MaxDirectMemorySize")
-              .formatted(storage.rowCacheBytes() >> 20, cacheRoom >> 20));
-    }
-    memoryShortage(storage, JVM_BYTES).ifPresent(warnings::add);
-    return warnings;
+    long clients = shares.clients() + shares.moreConnections();
+    return directBytes - clients - RAFT_DIRECT_BYTES - LEASE_NAMES_BYTES;
   }
 
-  /** The direct memory that Raft and {@code otherBytes} leave for the row cache. */
-  private long cacheRoom(long otherBytes) {
-    return Math.max(SMALL_CACHE_BYTES, directBytes - RAFT_DIRECT_BYTES - otherBytes);
+  /** Each cache keeps the same part of what it has beyond its default. */
+  private void fitIntoMemory(List<Cache> caches, Consumer<String> warnings) {
+    long least = heapBytes + JVM_BYTES + caches.stream().mapToLong(Cache::leastBytes).sum();
+    long extra = caches.stream().mapToLong(Cache::extraBytes).sum();
+    double part = Math.min(1, (double) (memoryBytes - least) / Math.max(1, extra));
+    for (Cache cache : caches) {
+      cache.lower(
+          cache.leastBytes() + (long) (part * cache.extraBytes()),
+          "the %s MiB of its container or machine".formatted(memoryBytes >> 20),
+          warnings);
+    }
+    if (least > memoryBytes) {
+      warnings.accept(memoryShortage(least));
+    }
   }
 
-  private Optional<String> memoryShortage(StoreConfig.Storage storage, long extraBytes) {
-    List<Map.Entry<String, Long>> parts =
-        List.of(
-            Map.entry("STELE_SERVER_HEAP", heapBytes),
-            Map.entry("storage.block-cache", storage.blockCacheBytes()),
-            Map.entry("storage.row-cache", storage.rowCacheBytes()),
-            Map.entry("storage.write-buffer", storage.writeBufferBytes()));
-    long needed = extraBytes + parts.stream().mapToLong(Map.Entry::getValue).sum();
-    if (needed <= memoryBytes) {
-      return Optional.empty();
+  private String memoryShortage(long neededBytes) {
+    return ("the node may use %s MiB of memory, but its container or machine has %s MiB."
+            + " Lower STELE_SERVER_HEAP (%s MiB), or add memory")
+        .formatted(neededBytes >> 20, memoryBytes >> 20, heapBytes >> 20);
+  }
+
+  private static final class Cache {
+    private final String setting;
+    private final long defaultBytes;
+    private long bytes;
+
+    Cache(String setting, long bytes, long defaultBytes) {
+      this.setting = setting;
+      this.bytes = bytes;
+      this.defaultBytes = defaultBytes;
     }
-    Map.Entry<String, Long> largest = Collections.max(parts, Map.Entry.comparingByValue());
-    return Optional.of(
-        ("the node may use %s MiB of memory, but its container or machine has %s MiB."
-                + " Lower %s (%s MiB), or add memory")
-            .formatted(
-                needed >> 20, memoryBytes >> 20, largest.getKey(), largest.getValue() >> 20));
+
+    long leastBytes() {
+      return Math.min(bytes, defaultBytes);
+    }
+
+    long extraBytes() {
+      return bytes - leastBytes();
+    }
+
+    void lower(long maxBytes, String limit, Consumer<String> warnings) {
+      long lowered = Math.max(leastBytes(), maxBytes);
+      if (lowered < bytes) {
+        warnings.accept(
+            "lowered %s from %s MiB to %s MiB, to fit into %s"
+                .formatted(setting, bytes >> 20, lowered >> 20, limit));
+        bytes = lowered;
+      }
+    }
   }
 }

@@ -42,25 +42,21 @@ public final class ServerProcess {
     for (String warning : loaded.warnings()) {
       LOG.atWarn().addKeyValue("node", config.node().id()).log(warning);
     }
-    checkLimits(config);
-    StoreServer server = StoreServer.start(config, options.withFaults(faults));
+    StoreServer server = StoreServer.start(withinLimits(config), options.withFaults(faults));
     Runtime.getRuntime().addShutdownHook(new Thread(server::close, "stele-stop"));
     WorkerThread.named("stele-ready").newThread(() -> sayWhenReady(server)).start();
     server.awaitStopped();
   }
 
-  private static void checkLimits(StoreConfig config) {
+  private static StoreConfig withinLimits(StoreConfig config) {
     String node = config.node().id();
     ProcessLimits limits = ProcessLimits.ofThisProcess();
-    Optional<String> refusal = limits.refusal(config.storage());
+    Optional<String> refusal = limits.refusal();
     if (refusal.isPresent()) {
       throw new StartException(
           "node " + node + " cannot start: " + refusal.get(), null, StartException.INPUT);
     }
-    for (String warning :
-        limits.warnings(config.storage(), PartSettings.wantedConnections(config))) {
-      LOG.atWarn().addKeyValue("node", node).log(warning);
-    }
+    return limits.fit(config, warning -> LOG.atWarn().addKeyValue("node", node).log(warning));
   }
 
   private static void sayWhenReady(StoreServer server) {

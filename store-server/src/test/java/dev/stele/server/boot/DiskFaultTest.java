@@ -40,6 +40,15 @@ final class DiskFaultTest {
   }
 
   @Test
+  void aLackOfDescriptorsIsNotBlamedOnTheDisk() {
+    Throwable cause = new IllegalStateException(new IOException("/data/x: Too many open files"));
+    assertThat(told(cause, 900 * MIB).orElseThrow())
+        .startsWith("no file descriptor is left: the log failed")
+        .contains("ulimit -n")
+        .doesNotContain("disk");
+  }
+
+  @Test
   void unreadableFreeSpaceIsDiskFailure() {
     FreeSpace broken =
         () -> {

@@ -4,6 +4,9 @@ package dev.stele.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.OpenFiles;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -11,60 +14,70 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 final class ProcessLimitsTest {
   private static final long MIB = 1 << 20;
-  private static final StoreConfig.Storage DEFAULTS = StoreConfig.of(Map.of()).storage();
+  private static final StoreConfig DEFAULTS = StoreConfig.of(Map.of("api.max-connections", "4096"));
+  private static final StoreConfig LARGEST =
+      DEFAULTS.withCaches(65_536 * MIB, 1_024 * MIB, 4_096 * MIB);
+
+  private final List<String> warnings = new ArrayList<>();
 
   private static ProcessLimits limits(long openFiles, long memoryMib) {
-    return new ProcessLimits(openFiles, 256 * MIB, 256 * MIB, memoryMib * MIB);
-  }
-
-  private static StoreConfig.Storage with(String key, String value) {
-    return StoreConfig.of(Map.of(key, value)).storage();
+    return new ProcessLimits(new OpenFiles(openFiles), 256 * MIB, 256 * MIB, memoryMib * MIB);
   }
 
   @Test
   void theDefaultsFitIntoHalfAGibibyte() {
-    assertThat(limits(65_536, 512).refusal(DEFAULTS)).isEmpty();
-    assertThat(limits(65_536, 512).warnings(DEFAULTS, 4_096)).isEmpty();
+    assertThat(limits(65_536, 512).fit(DEFAULTS, warnings::add)).isEqualTo(DEFAULTS);
+    assertThat(warnings).isEmpty();
     assertThat(ProcessLimits.ofThisProcess().directBytes()).isPositive();
   }
 
-  @Test
-  void connectionsLeaveTheStoreItsDescriptors() {
-    assertThat(ProcessLimits.connections(4_096, Long.MAX_VALUE)).isEqualTo(4_096);
-    assertThat(ProcessLimits.connections(4_096, 4_096)).isEqualTo(3_200);
-    assertThat(limits(1_024, 512).refusal(DEFAULTS)).isEmpty();
-    assertThat(limits(1_024, 512).warnings(DEFAULTS, 4_096))
+  @ParameterizedTest
+  @CsvSource({"256,32,24", "512,64,64", "1024,128,512", "4096,512,3200"})
+  void connectionsLeaveTheStoreItsDescriptors(long limit, int tables, int connections) {
+    assertThat(new OpenFiles(limit).tables()).isEqualTo(tables);
+    assertThat(limits(limit, 512).refusal()).isEmpty();
+    assertThat(limits(limit, 512).fit(DEFAULTS, warnings::add)).isEqualTo(DEFAULTS);
+    assertThat(warnings)
         .singleElement()
         .asString()
-        .contains("only 128 of 4096 client connections. Raise it to 4992");
-    assertThat(limits(1_023, 512).refusal(DEFAULTS).orElseThrow()).contains("ulimit -n");
+        .contains("only " + connections + " of 4096 client connections. Raise it to 4992");
+    assertThat(new OpenFiles(4_992).connections(4_096)).isEqualTo(4_096);
   }
 
   @Test
-  void aTightContainerIsAWarningAndATooSmallOneARefusal() {
-    assertThat(limits(65_536, 400).refusal(DEFAULTS)).isEmpty();
-    assertThat(limits(65_536, 400).warnings(DEFAULTS, 1)).hasSize(1);
-    assertThat(limits(65_536, 300).refusal(DEFAULTS).orElseThrow())
+  void aTightContainerIsAWarningAndOneOfLessThanHalfTheHeapARefusal() {
+    assertThat(limits(65_536, 256).refusal()).isEmpty();
+    assertThat(limits(65_536, 256).fit(DEFAULTS, warnings::add)).isEqualTo(DEFAULTS);
+    assertThat(warnings).singleElement().asString().contains("may use 496 MiB", "has 256 MiB");
+    assertThat(limits(65_536, 127).refusal().orElseThrow())
         .contains("Lower STELE_SERVER_HEAP (256 MiB)");
   }
 
   @Test
-  void aRowCacheThatCompetesWithConnectionsAndLeaseNamesIsAWarning() {
-    StoreConfig.Storage storage = with("storage.row-cache", "64MiB");
-    assertThat(limits(65_536, 1_024).refusal(storage)).isEmpty();
-    assertThat(limits(65_536, 1_024).warnings(storage, 1))
+  void theRowCacheLeavesConnectionsAndLeaseNamesTheirDirectMemory() {
+    StoreConfig fitted = limits(65_536, 131_072).fit(LARGEST, warnings::add);
+    assertThat(fitted).isEqualTo(DEFAULTS.withCaches(65_536 * MIB, 47 * MIB, 4_096 * MIB));
+    assertThat(warnings)
         .singleElement()
         .asString()
-        .contains("storage.row-cache is 64 MiB", "only 47 MiB");
+        .contains("lowered storage.row-cache from 1024 MiB to 47 MiB", "MaxDirectMemorySize");
+  }
+
+  @Test
+  void theLargestCachesAreKeptIfTheyFit() {
+    ProcessLimits ample =
+        new ProcessLimits(new OpenFiles(Long.MAX_VALUE), 256 * MIB, 1_280 * MIB, Long.MAX_VALUE);
+    assertThat(ample.fit(LARGEST, warnings::add)).isEqualTo(LARGEST);
+    assertThat(warnings).isEmpty();
   }
 
   @ParameterizedTest
-  @CsvSource({"storage.row-cache,1GiB", "storage.block-cache,64GiB", "storage.write-buffer,4GiB"})
-  void aMemorySettingAtItsMaximumIsNamedUnlessItFits(String key, String maximum) {
-    assertThat(limits(65_536, 1_024).refusal(with(key, maximum)).orElseThrow()).contains(key);
-    assertThat(
-            new ProcessLimits(65_536, 2_048 * MIB, 2_048 * MIB, 131_072 * MIB)
-                .refusal(with(key, maximum)))
-        .isEmpty();
+  @CsvSource({"300,112", "1024,640", "16384,16000"})
+  void cachesShareWhatTheHeapLeavesOfTheMemory(long memoryMib, long cachesMib) {
+    StoreConfig.Storage fitted = limits(65_536, memoryMib).fit(LARGEST, warnings::add).storage();
+    assertThat(fitted.blockCacheBytes() + fitted.rowCacheBytes() + fitted.writeBufferBytes())
+        .isBetween((cachesMib - 1) * MIB, cachesMib * MIB);
+    assertThat(String.join("\n", warnings))
+        .contains("lowered storage.block-cache from 65536 MiB", "lowered storage.write-buffer");
   }
 }

@@ -413,7 +413,8 @@ public final class Settings {
           "storage.row-cache",
           size(0, GIB),
           STORAGE.rowCacheBytes(),
-          "Off-heap memory for caching frequently written facts.");
+          "Off-heap memory for caching frequently written facts. Lowered at startup to fit into"
+              + " the JVM's direct memory.");
 
   static final Setting<Long> STORAGE_WRITE_BUFFER =
       new Setting<>(

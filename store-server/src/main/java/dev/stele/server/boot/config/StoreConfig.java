@@ -166,6 +166,39 @@ public record StoreConfig(
         relay);
   }
 
+  /** Returns a copy with other sizes of the store's caches. */
+  public StoreConfig withCaches(long blockCacheBytes, long rowCacheBytes, long writeBufferBytes) {
+    Storage resized =
+        new Storage(
+            blockCacheBytes,
+            rowCacheBytes,
+            writeBufferBytes,
+            storage.compression(),
+            storage.backgroundJobs(),
+            storage.flushCommands(),
+            storage.flushBytes(),
+            storage.flushInterval(),
+            storage.scrubInterval(),
+            storage.scrubBytesPerSecond(),
+            storage.reserveBytes());
+    return new StoreConfig(
+        cluster,
+        node,
+        api,
+        raft,
+        http,
+        tls,
+        resized,
+        compaction,
+        members,
+        auth,
+        log,
+        etcd,
+        web,
+        trace,
+        relay);
+  }
+
   /** This node's addresses for its peers. */
   public NodeAddress address() {
     if (relay.isOn()) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage.rocks;
 
+import dev.stele.server.common.OpenFiles;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.StorageSettings;
@@ -441,7 +442,6 @@ public final class RocksDatabase implements AutoCloseable {
      */
     private static final int FAMILIES_THAT_GROW = 3;
 
-    private static final int OPEN_FILES = 512;
     private static final int INFO_LOG_FILES = 3;
     private static final long INFO_LOG_BYTES = 4L << 20;
 
@@ -476,7 +476,7 @@ public final class RocksDatabase implements AutoCloseable {
           // still does so as soon as there is space, whatever is set here.)
           .setMaxBgErrorResumeCount(0)
           .setMaxBackgroundJobs(settings.backgroundJobs())
-          .setMaxOpenFiles(OPEN_FILES)
+          .setMaxOpenFiles(OpenFiles.ofThisProcess().tables())
           // Sync files while they are written. One large sync at the end would delay those of the
           // Raft log.
           .setBytesPerSync(BYTES_PER_SYNC)
