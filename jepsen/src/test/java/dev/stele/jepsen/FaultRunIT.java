@@ -57,6 +57,14 @@ final class FaultRunIT {
   }
 
   @Test
+  void backToBackPowerLossesLoseNoWrite() {
+    Finished run =
+        run(directory.resolve("power"), "--fault", "power-again", "--workload", "register,set");
+    assumeTrue(run.exitCode() != 2, run.errors());
+    assertThat(run.exitCode()).as("%s", run).isZero();
+  }
+
+  @Test
   void unknownNameIsAUsageErrorAndLeavesNothing() {
     Path out = directory.resolve("nothing");
     assertThat(run(out, "--fault", "earthquake").exitCode()).isEqualTo(2);

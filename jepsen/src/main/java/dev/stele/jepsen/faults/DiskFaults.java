@@ -74,6 +74,25 @@ final class DiskFaults {
   }
 
   /**
+   * All nodes lose power three times in a row: under load, while they recover, and as soon as they
+   * serve again.
+   */
+  static final class RepeatedPowerLoss implements Fault {
+    private static final long MAX_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    @Override
+    public Injection inject(FaultContext context, SplittableRandom random) throws IOException {
+      Fault loss = new PowerLoss(true);
+      loss.inject(context, random).heal();
+      context.cluster().nodes().get(0).awaitListening();
+      loss.inject(context, random).heal();
+      context.cluster().awaitReady();
+      LockSupport.parkNanos(random.nextLong(MAX_DELAY_NANOS));
+      return loss.inject(context, random);
+    }
+  }
+
+  /**
    * All nodes lose power right after an election. The last entries of the new leader are on the
    * disk of its voter, and not yet on its own. Nodes that forget this election may hold another one
    * for the same term. The same leader may win it, and write other entries at the same positions.

@@ -8,6 +8,7 @@ import dev.stele.client.error.SteleException;
 import dev.stele.jepsen.faults.DiskFaults.FullDisk;
 import dev.stele.jepsen.faults.DiskFaults.HungDisk;
 import dev.stele.jepsen.faults.DiskFaults.PowerLoss;
+import dev.stele.jepsen.faults.DiskFaults.RepeatedPowerLoss;
 import dev.stele.jepsen.faults.DiskFaults.SyncFault;
 import dev.stele.jepsen.faults.DiskFaults.VotersLosePower;
 import dev.stele.jepsen.faults.NetworkFaults.GroupPartition;
@@ -192,6 +193,11 @@ public interface Fault {
     DRIFT("the leader's wall clock is too fast or too slow", false, new ClockDrift(), "gcc"),
     POWER("power loss: unsynced data is lost", true, new PowerLoss(true), "xfs_io"),
     POWER_SOME("power loss on a minority of the nodes", false, new PowerLoss(false), "xfs_io"),
+    POWER_AGAIN(
+        "three power losses in a row, without time to recover",
+        false,
+        new RepeatedPowerLoss(),
+        "xfs_io"),
     VOTERS_POWER(
         "power loss right after an election", false, new VotersLosePower(), "xfs_io", "gcc"),
     DISK_FULL("the leader's disk is full", false, new FullDisk(), "fallocate"),
@@ -209,7 +215,7 @@ public interface Fault {
     TWO("two of these at a time", false, new TwoFaults(), "gcc", "tc");
 
     private static final Set<Faults> ON_DISKS =
-        EnumSet.of(POWER, POWER_SOME, VOTERS_POWER, DISK_FULL, DISK_HUNG);
+        EnumSet.of(POWER, POWER_SOME, POWER_AGAIN, VOTERS_POWER, DISK_FULL, DISK_HUNG);
 
     private static final Set<Faults> OF_PACKETS = EnumSet.of(LOSS, DELAY, TWO);
 
