@@ -30,7 +30,7 @@ public interface LogFeed {
   /**
    * Reads consecutive entries, up to the one that reaches {@code maxBytes}. Blocks on the disk.
    *
-   * @return nothing if {@code first} was purged
+   * @return nothing if {@code first} was purged, or if the log is damaged there
    */
   List<Entry> read(long first, long last, int maxBytes) throws IOException;
 

@@ -3,6 +3,9 @@ package dev.stele.server.testing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.proto.v1.NodeAlarm;
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.StoreConfig;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
@@ -25,10 +28,7 @@ final class DamagedLogTest {
       int away = (leader + 1) % 3;
       cluster.kill(away);
       try (RawClient client = new RawClient(cluster.endpoints().get(leader))) {
-        client.put("config/marked", MARK);
-        for (int i = 0; i < 40; i++) {
-          client.put("config/large", "x".repeat(12_000));
-        }
+        writeMarkedEntry(client);
         Path file = damage(cluster.node(leader).config().node().dataDir().resolve("raft"));
 
         cluster.restart(away);
@@ -44,6 +44,46 @@ final class DamagedLogTest {
       try (RawClient client = new RawClient(cluster.endpoints().get(away))) {
         assertThat(client.get("config/marked").getFact().getBody()).isEqualTo(RawClient.body(MARK));
       }
+    }
+  }
+
+  @Test
+  void aRelayInstallsASnapshotToo() throws InterruptedException, IOException {
+    try (LocalCluster cluster = LocalCluster.start(1);
+        RawClient client = new RawClient(cluster.endpoints().get(0))) {
+      StoreConfig node = cluster.node(0).config();
+      StoreConfig config =
+          StoreConfig.builder()
+              .dataDir(cluster.directory().resolve("r0"))
+              .set("node.id", "r0")
+              .set("relay.upstreams", cluster.endpoints().get(0))
+              .set("cluster.name", node.cluster().name())
+              .set("cluster.secret", node.cluster().secret())
+              .set("api.listen", "127.0.0.1:" + FreePorts.find())
+              .set("http.listen", LocalCluster.FREE_PORT)
+              .set("raft.min-free-space", "0B")
+              .build();
+      try (StoreServer relay = StoreServer.start(config)) {
+        assertThat(relay.awaitReady(PATIENCE)).isTrue();
+      }
+      writeMarkedEntry(client);
+      damage(node.node().dataDir().resolve("raft"));
+
+      try (StoreServer relay = StoreServer.start(config)) {
+        assertThat(relay.awaitReady(PATIENCE)).isTrue();
+        assertThat(relay.revision()).isGreaterThan(40);
+      }
+      assertThat(client.status().getNodes(0).getAlarmsList())
+          .extracting(NodeAlarm::getName)
+          .containsExactly("LOG_DAMAGED");
+    }
+  }
+
+  /** The later entries evict it from the log's cache. */
+  private static void writeMarkedEntry(RawClient client) {
+    client.put("config/marked", MARK);
+    for (int i = 0; i < 40; i++) {
+      client.put("config/large", "x".repeat(12_000));
     }
   }
 

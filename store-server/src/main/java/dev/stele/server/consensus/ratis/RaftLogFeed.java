@@ -56,7 +56,7 @@ record RaftLogFeed(
     int left = maxBytes;
     while (left > 0 && first + entries.size() <= last) {
       List<LogEntryProto> next =
-          AppendReader.committed(division.getRaftLog(), first + entries.size(), last, left);
+          AppendReader.committed(division, first + entries.size(), last, left);
       if (next.isEmpty()) {
         break;
       }

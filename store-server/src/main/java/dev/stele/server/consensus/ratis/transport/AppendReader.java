@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
@@ -50,15 +51,22 @@ public final class AppendReader {
     this.log = log;
   }
 
-  /** Reads some committed entries from {@code first} on; none if that was purged. Blocks. */
-  public static List<LogEntryProto> committed(RaftLog log, long first, long last, int maxBytes)
-      throws IOException {
-    AppendReader reader = new AppendReader(log);
+  /**
+   * Reads some committed entries from {@code first} on; none if they are purged or damaged. Blocks.
+   */
+  public static List<LogEntryProto> committed(
+      RaftServer.Division division, long first, long last, int maxBytes) throws IOException {
+    AppendReader reader = new AppendReader(division.getRaftLog());
     List<LogEntryProto> cached = reader.from(first, last + 1, maxBytes, Long.MAX_VALUE);
     if (!reader.hasMissed()) {
       return cached;
     }
-    reader.readMissed();
+    try {
+      reader.readMissed();
+    } catch (DamagedEntryException e) {
+      ((RaftTransport) division.getRaftServer().getServerRpc()).damaged(e);
+      return List.of();
+    }
     return reader.from(first, last + 1, maxBytes, Long.MAX_VALUE);
   }
 
