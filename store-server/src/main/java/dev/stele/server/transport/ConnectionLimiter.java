@@ -25,8 +25,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -39,7 +41,8 @@ import java.util.function.Consumer;
 /**
  * Admits connections within {@code api.max-connections} and the memory budget, and closes others
  * before they cost anything. The API listener accepts {@link #PEER_RESERVE} more, each of which is
- * closed unless a peer authenticates on it within {@link #PROBATION}.
+ * closed unless a peer authenticates on it within {@link #PROBATION}, or before newer ones need its
+ * place.
  */
 public final class ConnectionLimiter {
   /** The pipeline, codecs and header tables of an idle connection. */
@@ -67,6 +70,9 @@ public final class ConnectionLimiter {
   private final AtomicInteger beyondLimit = new AtomicInteger();
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
+
+  /** The connections beyond the limit whose probation has not ended, the oldest first. */
+  private final Queue<Connection> unproved = new ConcurrentLinkedQueue<>();
 
   /** The connections of all listeners. */
   private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
@@ -119,6 +125,9 @@ public final class ConnectionLimiter {
         boolean fits =
             open.get() - beyondLimit.get() < maxConnections
                 && reserve(connection, certificates.isPresent());
+        if (!fits && servesPeers) {
+          makeRoomForPeers();
+        }
         if (!fits && !(servesPeers && beyondLimit.get() < PEER_RESERVE)) {
           refused.increment();
           refuse(channel, connection);
@@ -131,6 +140,21 @@ public final class ConnectionLimiter {
         }
       }
     };
+  }
+
+  /** Otherwise clients that keep reconnecting would hold the whole reserve. */
+  private void makeRoomForPeers() {
+    Connection oldest = beyondLimit.get() < PEER_RESERVE / 2 ? null : unproved.poll();
+    if (oldest != null) {
+      failProbation(oldest);
+    }
+  }
+
+  private void failProbation(Connection connection) {
+    if (connection.onProbation()) {
+      refused.increment();
+      connection.closeIfOnProbation();
+    }
   }
 
   private static boolean reserve(Connection connection, boolean encrypted) {
@@ -167,6 +191,7 @@ public final class ConnectionLimiter {
     channel.pipeline().addLast(new Traffic(connection));
     if (!fits) {
       connection.beginProbation();
+      unproved.add(connection);
       endProbation(connection);
     }
   }
@@ -176,9 +201,8 @@ public final class ConnectionLimiter {
       ScheduledFuture<?> unused =
           timer.schedule(
               () -> {
-                if (connection.onProbation()) {
-                  refused.increment();
-                  connection.closeIfOnProbation();
+                if (unproved.remove(connection)) {
+                  failProbation(connection);
                 }
               },
               PROBATION.toMillis(),
