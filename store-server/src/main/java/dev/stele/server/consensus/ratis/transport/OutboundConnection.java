@@ -68,6 +68,10 @@ final class OutboundConnection {
   private long heardNanos;
   private volatile long congestedUntilNanos;
   private int failures;
+
+  /** How often this node has closed the connection since the peer last sent a frame. */
+  private long drops;
+
   private boolean unreachable;
   private boolean avoidsTls;
   private boolean answersTerm;
@@ -279,10 +283,17 @@ final class OutboundConnection {
   void drop(String why) {
     Channel open = channel;
     if (open != null) {
-      LOG.atInfo()
-          .addKeyValue("peer", peer)
-          .addKeyValue("why", why)
-          .log("closed the connection to peer {}: {}", peer, why);
+      // A peer whose disk hangs accepts each new connection, and then says nothing.
+      if (Long.bitCount(++drops) == 1) {
+        LOG.atInfo()
+            .addKeyValue("peer", peer)
+            .addKeyValue("why", why)
+            .log(
+                "closed the connection to peer {}{}: {}",
+                peer,
+                drops == 1 ? "" : " " + drops + " times in a row",
+                why);
+      }
       Io.close(open);
       lost(attempt, null);
     }
@@ -377,6 +388,7 @@ final class OutboundConnection {
 
   private void received(ByteBuf frame) throws IOException {
     heardNanos = settings.ticker().nanos();
+    drops = 0;
     FrameKind kind = FrameKind.of(frame.readByte());
     if (kind == FrameKind.PROGRESS) {
       congestedUntilNanos = heardNanos + settings.silenceNanos();
