@@ -46,6 +46,17 @@ final class PinningTest {
   }
 
   @Test
+  void localReadsLeaveANodeThatReportsItselfUnhealthy() {
+    StoreClient client = cluster.client("b:1", "c:1");
+    cluster.b.header = cluster.b.header.toBuilder().setUnhealthy(true).build();
+    for (int i = 0; i < 3; i++) {
+      client.facts().get(WEB, ReadMode.local()).join();
+    }
+    assertThat(cluster.b.calls()).isEqualTo(1);
+    assertThat(cluster.c.calls()).isEqualTo(2);
+  }
+
+  @Test
   void helloBeforeTheFirstWriteDiscoversTheLeader() {
     cluster.sessions = true;
     StoreClient client = cluster.client("b:1", "a:1", "c:1");

@@ -2,6 +2,7 @@
 package dev.stele.server.request;
 
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Stage;
@@ -184,6 +185,12 @@ public final class LeaderCall<R> implements Runnable {
     call.stages().enter(Stage.FORWARD);
     if (call.needsLeader() && context.leadership().standing().isLeaderless()) {
       fail(Reason.NO_QUORUM, why);
+      return;
+    }
+    Health health = context.leadership().health();
+    if (health.stalled() && context.leadership().standing().leader().isEmpty()) {
+      // It cannot follow a new leader before its disk has stored the new term.
+      fail(Reason.NO_QUORUM, why + ", and " + health.problem().orElseThrow());
       return;
     }
     retry.schedule(call, this, lookEvery, why).ifPresent(reason -> fail(Reason.NO_QUORUM, reason));

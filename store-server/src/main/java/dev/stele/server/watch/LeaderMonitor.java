@@ -4,6 +4,7 @@ package dev.stele.server.watch;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * Tracks whether this node has contact with a leader. Watches survive an election, but not a longer
@@ -17,12 +18,14 @@ final class LeaderMonitor {
   private final Leadership leadership;
   private final Ticker ticker;
   private long heardNanos;
+  private long healthyNanos;
   private volatile boolean known = true;
 
   LeaderMonitor(Leadership leadership, Ticker ticker) {
     this.leadership = leadership;
     this.ticker = ticker;
     heardNanos = ticker.nanos();
+    healthyNanos = heardNanos;
   }
 
   /** Checks the leader again. */
@@ -34,6 +37,17 @@ final class LeaderMonitor {
       heardNanos = heard - heardNanos > 0 ? heard : heardNanos;
     }
     known = now - heardNanos <= PATIENCE.toNanos();
+    if (leadership.health().problem().isEmpty()) {
+      healthyNanos = now;
+    }
+  }
+
+  /** Why this node has made no progress for {@link #PATIENCE}. Only for the thread that looks. */
+  Optional<String> lastingProblem() {
+    return leadership
+        .health()
+        .problem()
+        .filter(any -> ticker.nanos() - healthyNanos > PATIENCE.toNanos());
   }
 
   /**

@@ -219,19 +219,31 @@ final class WatchLifecycle {
     List.copyOf(streams).forEach(stream -> stream.end(why));
   }
 
-  /** Checks whether there is a leader. If none is known, ends the watches that require one. */
+  /**
+   * Ends the watches that require a leader if none is known. Ends all watches if this node makes no
+   * progress, because another node can serve them.
+   */
   void look() {
     context.leader().look();
     if (!context.leader().isKnown()) {
-      List.copyOf(streams).forEach(this::endLonely);
+      Optional<WatchError> unhealthy =
+          context
+              .leader()
+              .lastingProblem()
+              .map(
+                  why ->
+                      WatchError.of(Reason.NO_QUORUM, "", "this node makes no progress: " + why));
+      List.copyOf(streams).forEach(stream -> endLonely(stream, unhealthy));
     }
   }
 
-  private void endLonely(WatchStream stream) {
+  private void endLonely(WatchStream stream, Optional<WatchError> unhealthy) {
     for (Watcher watcher : List.copyOf(stream.watchers())) {
       boolean begun = watcher.state() != Watcher.State.STARTING && !watcher.isStopping();
       if (begun && !watcher.spec().stayWithoutLeader()) {
         end(watcher, Optional.of(WatchError.NO_LEADER));
+      } else if (begun && unhealthy.isPresent()) {
+        end(watcher, unhealthy);
       }
     }
   }

@@ -21,6 +21,7 @@ import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
@@ -55,6 +56,7 @@ final class RoutingTest {
   private final CompletableFuture<ReadIndex.Admission> gate = new CompletableFuture<>();
   private final ServerContext context = context();
 
+  private Health health = Health.WELL;
   private Leadership.Standing standing =
       new Leadership.Standing(
           Leadership.Role.FOLLOWER, 1, Optional.empty(), false, Long.MAX_VALUE, 0);
@@ -228,6 +230,16 @@ final class RoutingTest {
     timer.shutdownNow();
   }
 
+  @Test
+  void writesDoNotWaitForALeaderAtAStalledNode() {
+    HeldTimer timer = new HeldTimer();
+    health = new Health(Optional.of("the disk hangs"), true, Optional.empty());
+    CompletableFuture<CallResult<PutResponse>> refused = write(router(new LeaderRetry(timer)), 10);
+    assertThat(refused).isDone();
+    assertThat(reason(refused)).isEqualTo(Reason.NO_QUORUM);
+    timer.shutdownNow();
+  }
+
   private WriteRouter router(LeaderRetry waits) {
     return router(waits, Runnable::run);
   }
@@ -290,7 +302,17 @@ final class RoutingTest {
             return gate;
           }
         },
-        () -> standing,
+        new Leadership() {
+          @Override
+          public Standing standing() {
+            return standing;
+          }
+
+          @Override
+          public Health health() {
+            return health;
+          }
+        },
         new NoPeers(),
         // Nothing here watches.
         null,

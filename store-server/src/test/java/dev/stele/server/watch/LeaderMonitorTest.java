@@ -68,9 +68,13 @@ final class LeaderMonitorTest {
   void aNodeWithoutProgressCountsAsLeaderlessDespiteHeartbeats() {
     sight.look();
     health = new Health(Optional.of("is behind"), false, Optional.empty());
-    pass(LeaderMonitor.PATIENCE.toMillis() + 1);
+    pass(LeaderMonitor.PATIENCE.toMillis());
+    assertThat(sight.lastingProblem()).isEmpty();
+    pass(1);
     assertThat(sight.isKnown()).isFalse();
+    assertThat(sight.lastingProblem()).contains("is behind");
     health = Health.WELL;
+    assertThat(sight.lastingProblem()).isEmpty();
     assertThat(sight.isKnown()).isTrue();
   }
 }

@@ -218,7 +218,11 @@ final class Request<Q, A, R> extends ClientFuture<R> {
           wrongEndpoints().skip(endpoint, WrongEndpoints.mismatch(header, endpoint), now));
       return;
     }
-    endpoint.succeeded();
+    if (header.getUnhealthy()) {
+      endpoint.failedLastingly(now);
+    } else {
+      endpoint.succeeded();
+    }
     if (rpcCall.route() == Route.LEADER) {
       if (header.getLeader().isEmpty()) {
         endpoint.unserved(now, EndpointConnection.RECONNECT_NANOS);

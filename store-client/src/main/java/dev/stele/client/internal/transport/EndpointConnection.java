@@ -236,8 +236,8 @@ public final class EndpointConnection {
     backsOffUntilNanos = nowNanos + backoffNanos;
   }
 
-  /** The endpoint will fail again until an operator intervenes: avoids it for the longest time. */
-  synchronized void failedLastingly(long nowNanos) {
+  /** The endpoint is unlikely to recover soon: avoids it for the longest time. */
+  public synchronized void failedLastingly(long nowNanos) {
     failures.incrementAndGet();
     backsOffUntilNanos = nowNanos + BACKOFF_CAP_NANOS;
   }

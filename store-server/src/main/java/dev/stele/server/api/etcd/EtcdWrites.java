@@ -84,8 +84,8 @@ final class EtcdWrites {
   }
 
   /**
-   * Runs a transaction through the log. If this node cannot apply it before the deadline, the
-   * outcome is still returned.
+   * Runs a transaction through the log. If this node is stalled, or cannot apply it before the
+   * deadline, the outcome is still returned.
    */
   CompletableFuture<CallResult<EtcdOutcome>> txn(Call call, TxnRequest request) {
     return EtcdLeader.then(
@@ -93,6 +93,7 @@ final class EtcdWrites {
         encoded -> {
           EtcdOutcome outcome = decode(encoded);
           return outcome.revision() <= context.store().meta().revision()
+                  || context.leadership().health().stalled()
               ? CallResult.now(outcome)
               : context
                   .readIndex()

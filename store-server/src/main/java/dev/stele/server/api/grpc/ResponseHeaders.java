@@ -146,7 +146,9 @@ public final class ResponseHeaders {
       cached = new Cached(meta, standing, nodes, header(meta, standing, nodes, hash));
       last = cached;
     }
-    return cached.header();
+    return context.leadership().health().problem().isEmpty()
+        ? cached.header()
+        : cached.header().toBuilder().setUnhealthy(true).build();
   }
 
   /**
