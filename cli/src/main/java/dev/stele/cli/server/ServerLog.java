@@ -8,7 +8,6 @@ import ch.qos.logback.classic.PatternLayout;
 import ch.qos.logback.classic.pattern.ClassicConverter;
 import ch.qos.logback.classic.spi.Configurator;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.encoder.Encoder;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.spi.ContextAwareBase;
@@ -65,12 +64,20 @@ final class ServerLog {
     LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
     context.reset();
     context.putProperty(NodeFields.NODE, nodeId);
-    ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
+    Encoder<ILoggingEvent> encoder = new RedactingEncoder(encoder(settings.format(), context));
+    DetachedAppender appender =
+        new DetachedAppender(
+            journal ? new JournalEncoder(encoder) : encoder,
+            line -> {
+              System.err.writeBytes(line);
+              System.err.flush();
+            },
+            lost ->
+                context
+                    .getLogger(ServerLog.class)
+                    .warn("dropped {} log lines while standard error was blocked", lost));
     appender.setContext(context);
     appender.setName("stderr");
-    appender.setTarget("System.err");
-    Encoder<ILoggingEvent> encoder = new RedactingEncoder(encoder(settings.format(), context));
-    appender.setEncoder(journal ? new JournalEncoder(encoder) : encoder);
     appender.start();
     Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
     Level level = Level.valueOf(settings.level().name());
