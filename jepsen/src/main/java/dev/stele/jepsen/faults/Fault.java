@@ -221,7 +221,7 @@ public interface Fault {
 
     /** Faults of one node or a minority, which the others detect. */
     private static final Set<Faults> OF_A_MINORITY =
-        EnumSet.of(KILL, PAUSE, PARTITION, ISOLATION, DEAFNESS, POWER_SOME, SNAPSHOT);
+        EnumSet.of(KILL, PAUSE, PARTITION, ISOLATION, DEAFNESS, POWER_SOME, DISK_HUNG, SNAPSHOT);
 
     private final String about;
     private final boolean quick;
