@@ -22,6 +22,11 @@ public interface Txn {
   /** Adds conditions. {@link #then} runs if all of them hold, or if there are none. */
   Txn when(Compare... compares);
 
+  /** The same as {@link #when}, whose name Kotlin reserves. */
+  default Txn onlyIf(Compare... compares) {
+    return when(compares);
+  }
+
   /** Adds operations that run if all conditions hold. */
   Txn then(Operation... operations);
 

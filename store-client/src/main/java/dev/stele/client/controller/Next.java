@@ -29,8 +29,18 @@ public record Next(Optional<Duration> in, Optional<String> stuck) {
   }
 
   /** Requeues the key after a delay, for example to poll state outside the store. */
-  public static Next in(Duration delay) {
+  public static Next after(Duration delay) {
     return new Next(Optional.of(delay), Optional.empty());
+  }
+
+  /** The same as {@link #after}. Kotlin reserves this name. */
+  public static Next in(Duration delay) {
+    return after(delay);
+  }
+
+  /** The same as {@link #in()}, whose name Kotlin reserves. */
+  public Optional<Duration> delay() {
+    return in;
   }
 
   /** No progress is possible until something changes. */

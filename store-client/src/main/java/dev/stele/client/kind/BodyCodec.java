@@ -17,4 +17,18 @@ public interface BodyCodec<T> {
    * @throws IllegalArgumentException if {@code bytes} cannot be decoded
    */
   T decode(byte[] bytes);
+
+  /** Turns a body into bytes, for {@link Kinds#of}. */
+  @FunctionalInterface
+  interface Encoder<T> {
+    /** Returns the bytes to store. An exception becomes an IllegalArgumentException. */
+    byte[] encode(T body) throws Exception;
+  }
+
+  /** Turns bytes into a body, for {@link Kinds#of}. */
+  @FunctionalInterface
+  interface Decoder<T> {
+    /** Returns the body. An exception marks the fact as unreadable. */
+    T decode(byte[] bytes) throws Exception;
+  }
 }

@@ -15,6 +15,8 @@ import dev.stele.client.internal.codec.BodyCodecs.TextCodec;
 import dev.stele.client.internal.codec.FunctionCodec;
 import dev.stele.client.internal.codec.JacksonCodecs;
 import dev.stele.client.internal.codec.ProtobufCodecs;
+import dev.stele.client.kind.BodyCodec.Decoder;
+import dev.stele.client.kind.BodyCodec.Encoder;
 
 /**
  * The built-in kinds, and factories for your own. The built-in records know the fields of this
@@ -92,19 +94,5 @@ public final class Kinds {
    */
   public static FactKind<byte[]> raw(String name) {
     return new FactKind<>(name, RAW);
-  }
-
-  /** Turns a body into bytes. */
-  @FunctionalInterface
-  public interface Encoder<T> {
-    /** Returns the bytes to store. An exception becomes an IllegalArgumentException. */
-    byte[] encode(T body) throws Exception;
-  }
-
-  /** Turns bytes into a body. */
-  @FunctionalInterface
-  public interface Decoder<T> {
-    /** Returns the body. An exception marks the fact as unreadable. */
-    T decode(byte[] bytes) throws Exception;
   }
 }

@@ -2,8 +2,6 @@
 package dev.stele.client.internal.codec;
 
 import dev.stele.client.kind.BodyCodec;
-import dev.stele.client.kind.Kinds.Decoder;
-import dev.stele.client.kind.Kinds.Encoder;
 import java.lang.reflect.InvocationTargetException;
 import java.util.Objects;
 
