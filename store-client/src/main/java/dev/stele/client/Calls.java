@@ -24,7 +24,8 @@ public final class Calls {
    * }</pre>
    *
    * <p>The failure is created on another thread, so the caller's stack trace is attached as a
-   * suppressed exception. An interrupt ends the wait but does not cancel the request.
+   * suppressed exception. An interrupt ends the wait. It gives up a request for a lease, a claim or
+   * a registration; any other request continues.
    *
    * @throws InterruptedException if this thread is interrupted
    * @throws CancellationException if the future was cancelled

@@ -57,8 +57,9 @@ public interface ClaimHandle extends AutoCloseable {
   CompletableFuture<Long> retire();
 
   /**
-   * Like {@link #release}, but does not wait for the store. Does nothing if the claim is lost
-   * already.
+   * Like {@link #release}, but does not wait for the store. Closing the client and the JVM's exit
+   * wait up to 3 s for the request, and so does this method in a shutdown hook. Does nothing if the
+   * claim is lost already.
    */
   @Override
   void close();

@@ -51,9 +51,9 @@ public interface Claims {
    *   <li>{@link dev.stele.client.error.NotFoundException} if there is no such pool.
    * </ul>
    *
-   * <p>If you cancel the future, the client releases any claim that it still receives. A request
-   * that fails with {@link dev.stele.client.error.OutcomeUnknownException} may have taken a claim:
-   * check with {@link #list}. It is released when the lease ends.
+   * <p>If you {@link Leases#acquire give up the wait}, the client releases any claim that it still
+   * receives. A request that fails with {@link dev.stele.client.error.OutcomeUnknownException} may
+   * have taken a claim: check with {@link #list}. It is released when the lease ends.
    *
    * @param lease its holder becomes the owner; this process must keep renewing the lease
    */

@@ -94,8 +94,9 @@ public interface LeaseHandle extends AutoCloseable {
   CompletableFuture<LeaseChange> handOver(String to);
 
   /**
-   * Like {@link #release}, but does not wait for the store. If the request fails, the lease ends
-   * after its TTL.
+   * Like {@link #release}, but does not wait for the store. Closing the client and the JVM's exit
+   * wait up to 3 s for the request, and so does this method in a shutdown hook. If the request
+   * fails, the lease ends after its TTL.
    */
   @Override
   void close();

@@ -33,8 +33,11 @@ public interface Leases {
    * changes. After that, or immediately if no wait is set, it fails with {@link
    * dev.stele.client.error.LeaseHeldException}.
    *
-   * <p>If you cancel the future or it times out, the request leaves the queue. If the lease was
-   * granted anyway, the client releases it immediately.
+   * <p>The request leaves the queue if you cancel the future or a stage derived from it, if {@code
+   * orTimeout} ends either, or if a thread is interrupted while it waits for either. If the lease
+   * was granted anyway, the client releases it immediately. After {@code get(timeout)} has timed
+   * out you can wait again; a lease that you do not collect within 5 s of its grant is released.
+   * The same holds for every request for a lease, a claim or a registration.
    *
    * @param name without the kind, such as {@code controllers/scheduler}
    */

@@ -32,8 +32,9 @@ public interface MemberHandle extends AutoCloseable {
   CompletableFuture<LeaseChange> deregister();
 
   /**
-   * Like {@link #deregister}, but does not wait for the store. If the request fails, the
-   * registration ends after its TTL.
+   * Like {@link #deregister}, but does not wait for the store. Closing the client and the JVM's
+   * exit wait up to 3 s for the request, and so does this method in a shutdown hook. If the request
+   * fails, the registration ends after its TTL.
    */
   @Override
   void close();

@@ -30,9 +30,10 @@ public interface Members {
    *       of its endpoints.
    * </ul>
    *
-   * <p>If you cancel the future, the client deregisters the member if it was registered anyway. A
-   * request that fails with {@link dev.stele.client.error.OutcomeUnknownException} may have
-   * registered the member without its lease being renewed; it then expires after its TTL.
+   * <p>If you {@link Leases#acquire give up the wait}, the client deregisters the member if it was
+   * registered anyway. A request that fails with {@link
+   * dev.stele.client.error.OutcomeUnknownException} may have registered the member without its
+   * lease being renewed; it then expires after its TTL.
    */
   CompletableFuture<MemberHandle> register(Registration registration);
 

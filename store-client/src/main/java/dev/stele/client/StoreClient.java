@@ -167,9 +167,14 @@ public interface StoreClient extends AutoCloseable {
 
   /**
    * Closes the client: ends its requests, watches and connections. The outcome of writes in flight
-   * is unknown. Lease handles become LOST, but the leases are not released: they expire after their
-   * TTL. Later requests fail with {@link dev.stele.client.error.UnavailableException}. This waits
-   * up to five seconds for the transport threads, and does not wait for callbacks.
+   * is unknown. Later requests fail with {@link dev.stele.client.error.UnavailableException}.
+   *
+   * <p>It first interrupts its electors, controllers and workers, and releases their leases if
+   * their code returns within 2 s. It gives up waits for leases and claims, and waits up to 3 s for
+   * all releases, even on an interrupted thread. It does not wait for callbacks.
+   *
+   * <p>A handle that you have not closed becomes LOST. Its lease expires after its TTL, unless you
+   * set {@link StoreClientBuilder#releaseOnClose}.
    */
   @Override
   void close();

@@ -35,6 +35,8 @@ public final class StoreClientBuilder {
   private RetryBudget retryBudget = RetryBudget.standard();
   private boolean sessions = true;
   private boolean discovery = true;
+  private boolean useProxy = true;
+  private boolean releaseOnClose;
 
   private Optional<Executor> callbackExecutor = Optional.empty();
   private Optional<Executor> watchExecutor = Optional.empty();
@@ -131,6 +133,24 @@ public final class StoreClientBuilder {
    */
   public StoreClientBuilder discovery(boolean on) {
     discovery = on;
+    return this;
+  }
+
+  /**
+   * Sets whether connections use the JVM's proxy, such as {@code https.proxyHost}; true by default.
+   */
+  public StoreClientBuilder useProxy(boolean on) {
+    useProxy = on;
+    return this;
+  }
+
+  /**
+   * Sets whether {@link StoreClient#close} also releases the leases, and deregisters the members,
+   * whose handles are still open; false by default. Without it they stay until their TTL expires,
+   * so that a restarted process can {@link Leases#adopt adopt} them.
+   */
+  public StoreClientBuilder releaseOnClose(boolean on) {
+    releaseOnClose = on;
     return this;
   }
 
@@ -255,7 +275,7 @@ public final class StoreClientBuilder {
             observationRegistry,
             tls,
             token);
-    return DefaultStoreClient.open(settings);
+    return DefaultStoreClient.open(settings, useProxy, releaseOnClose);
   }
 
   private Executor callbacks() {

@@ -69,6 +69,9 @@ public interface Controller extends AutoCloseable {
    * Stops starting reconciliations, waits up to 30 s for the running ones, then interrupts them.
    * The lease is released once all have returned; if one does not, the lease is no longer renewed
    * and expires.
+   *
+   * <p>On an interrupted thread, the work is interrupted at once and gets 2 s. Work that calls this
+   * method or {@link System#exit} counts as returned.
    */
   @Override
   void close();

@@ -100,9 +100,9 @@ public interface ControllerBuilder<T> {
   ControllerBuilder<T> everywhere(Duration maxAge);
 
   /**
-   * Sets the executor for reconciliations, each of which occupies one thread. The default is
-   * virtual threads if the JVM has them, and daemon threads otherwise. The controller does not shut
-   * down your executor.
+   * Sets the executor for reconciliations, each of which occupies one thread. The default is daemon
+   * platform threads, so that one that computes cannot stop the others. The controller steps down
+   * while your executor runs none of its work, and does not shut the executor down.
    */
   ControllerBuilder<T> executor(Executor executor);
 

@@ -27,6 +27,9 @@ public interface Elector extends AutoCloseable {
    * Interrupts the current term, if any, and leaves the election. It waits about 30 s for the
    * leader to return and then releases the lease. If the leader does not return, the lease is no
    * longer renewed and expires.
+   *
+   * <p>On an interrupted thread, the work is interrupted at once and gets 2 s. Work that calls this
+   * method or {@link System#exit} counts as returned.
    */
   @Override
   void close();

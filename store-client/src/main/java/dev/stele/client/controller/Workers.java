@@ -31,6 +31,9 @@ public interface Workers extends AutoCloseable {
    * Stops taking items, waits up to 30 s for the running jobs, then interrupts them and releases
    * their items. If a job ignores its interrupt, the lease is no longer renewed, and the item goes
    * to another process when the lease expires.
+   *
+   * <p>On an interrupted thread, the work is interrupted at once and gets 2 s. Work that calls this
+   * method or {@link System#exit} counts as returned.
    */
   @Override
   void close();

@@ -25,9 +25,13 @@ import dev.stele.client.controller.ElectorBuilder;
 import dev.stele.client.controller.Outbox;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.OutcomeUnknownException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.call.ConnectionCheck;
 import dev.stele.client.internal.call.NodeDiscovery;
+import dev.stele.client.internal.call.PendingReleases;
 import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod;
@@ -79,6 +83,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The client. It wires up its components and sends administrative requests itself. */
@@ -96,11 +101,21 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   private final List<Runnable> transports;
   private final RpcClient rpcClient;
+  private final boolean releaseOnClose;
   private final Facts facts;
   private final Part<Streaming> streaming;
 
   DefaultStoreClient(ClientSettings settings, ChannelFactory channels, Scheduler scheduler) {
-    this(settings, channels, channels, channels, scheduler, scheduler, List.of());
+    this(
+        settings,
+        channels,
+        channels,
+        channels,
+        scheduler,
+        scheduler,
+        List.of(),
+        Duration.ZERO,
+        false);
   }
 
   /**
@@ -110,6 +125,8 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
    * @param renewals for leases, on a thread that neither callers nor watches can block
    * @param leaseScheduler the same clock, with a thread that no caller can block
    * @param transports closes the resources that the connections share
+   * @param releaseWait how long closing waits for releases
+   * @param releaseOnClose whether closing releases the leases of open handles
    */
   private DefaultStoreClient(
       ClientSettings settings,
@@ -118,11 +135,15 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       ChannelFactory renewals,
       Scheduler scheduler,
       Scheduler leaseScheduler,
-      List<Runnable> transports) {
+      List<Runnable> transports,
+      Duration releaseWait,
+      boolean releaseOnClose) {
+    this.releaseOnClose = releaseOnClose;
     this.transports = transports;
     DiscoveredNodes nodes = new DiscoveredNodes(settings.discovery());
     Endpoints endpoints = new Endpoints(settings.endpoints(), nodes, channels, scheduler);
-    this.rpcClient = new RpcClient(settings, endpoints, scheduler);
+    this.rpcClient =
+        new RpcClient(settings, endpoints, scheduler, new PendingReleases(releaseWait));
     NodeDiscovery.start(rpcClient, nodes);
     this.facts = new DefaultFacts(rpcClient);
     this.streaming =
@@ -133,15 +154,19 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   }
 
   /** Makes a client. It connects at its first request. */
-  public static StoreClient open(ClientSettings settings) {
+  public static StoreClient open(
+      ClientSettings settings, boolean useProxy, boolean releaseOnClose) {
     Duration connectTimeout = settings.connectTimeout();
     NettyChannels calls =
         new NettyChannels(
-            connectTimeout, CALL_THREAD, CALL_THREADS, settings.tls(), settings.token());
+                connectTimeout, CALL_THREAD, CALL_THREADS, settings.tls(), settings.token())
+            .useProxy(useProxy);
     NettyChannels streams =
-        new NettyChannels(connectTimeout, STREAM_THREAD, 1, settings.tls(), settings.token());
+        new NettyChannels(connectTimeout, STREAM_THREAD, 1, settings.tls(), settings.token())
+            .useProxy(useProxy);
     NettyChannels renewals =
-        new NettyChannels(connectTimeout, RENEWAL_THREAD, 1, settings.tls(), settings.token());
+        new NettyChannels(connectTimeout, RENEWAL_THREAD, 1, settings.tls(), settings.token())
+            .useProxy(useProxy);
     return new DefaultStoreClient(
         settings,
         calls,
@@ -149,7 +174,9 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
         renewals,
         new SystemScheduler(SystemScheduler.THREAD),
         new SystemScheduler(SystemScheduler.LEASE_THREAD),
-        List.of(calls::close, streams::close, renewals::close));
+        List.of(calls::close, streams::close, renewals::close),
+        PendingReleases.WAIT,
+        releaseOnClose);
   }
 
   @Override
@@ -414,10 +441,26 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public void close() {
+    streaming.ifMade(this::giveUpLeases);
     streaming.close();
     rpcClient.close();
     streaming.ifMade(parts -> parts.leases.closeWaiting());
     transports.forEach(Runnable::run);
+  }
+
+  /** Runs while requests still work. */
+  private void giveUpLeases(Streaming parts) {
+    parts.controllers.stopAll();
+    parts.leases.stopAcquiring();
+    Consumer<Throwable> failWaits = rpcClient.grants().withdrawAll();
+    if (releaseOnClose) {
+      parts.leases.releaseAll();
+    }
+    failWaits.accept(
+        rpcClient.releases().await()
+            ? new UnavailableException(Reason.NO_QUORUM, "the client is closed", null, null)
+            : new OutcomeUnknownException(
+                "the client was closed before the store responded", null));
   }
 
   /**
@@ -475,7 +518,13 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       this.members = new DefaultMembers(rpcClient, leases, watches, callbackScheduler);
       this.services = new DefaultServices(client.facts, watches);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);
-      this.controllers = new Controllers(client, callbackScheduler, settings.observationRegistry());
+      this.controllers =
+          new Controllers(
+              client,
+              callbackScheduler,
+              scheduler,
+              rpcClient.releases(),
+              settings.observationRegistry());
       this.rollouts = new DefaultRollouts(client, scheduler);
     }
 

@@ -26,6 +26,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.ProxySelector;
+import java.net.SocketAddress;
+import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -33,6 +37,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -64,6 +69,38 @@ final class NettyRequestTest {
   void stop() throws InterruptedException {
     server.shutdownNow().awaitTermination();
     second.shutdownNow().awaitTermination();
+  }
+
+  @Test
+  void theJvmsProxyCanBeIgnored() {
+    AtomicInteger asked = new AtomicInteger();
+    ProxySelector before = ProxySelector.getDefault();
+    ProxySelector.setDefault(
+        new ProxySelector() {
+          @Override
+          public List<Proxy> select(URI target) {
+            asked.addAndGet(target.getPort() == server.getPort() ? 1 : 0);
+            return List.of(Proxy.NO_PROXY);
+          }
+
+          @Override
+          public void connectFailed(URI target, SocketAddress proxy, IOException failure) {}
+        });
+    try {
+      for (boolean useProxy : List.of(false, true)) {
+        try (StoreClient client =
+            StoreClient.builder()
+                .endpoints(address(server))
+                .requestTimeout(PATIENCE)
+                .useProxy(useProxy)
+                .build()) {
+          client.facts().get(WEB).join();
+        }
+        assertThat(asked.get() > 0).isEqualTo(useProxy);
+      }
+    } finally {
+      ProxySelector.setDefault(before);
+    }
   }
 
   @Test

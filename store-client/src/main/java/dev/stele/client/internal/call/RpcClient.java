@@ -42,6 +42,8 @@ public final class RpcClient implements AutoCloseable {
   private final TokenBucket retryBudget;
   private final RequestMetrics metrics;
   private final CallbackExecutor callbacks;
+  private final PendingReleases releases;
+  private final PendingGrants grants;
   private final long timeoutNanos;
   private final boolean sessions;
   private final Part<WriteQueue> writeQueue = new Part<>(this::newWriteQueue, WriteQueue::close);
@@ -50,7 +52,10 @@ public final class RpcClient implements AutoCloseable {
   private final Set<Request<?, ?, ?>> waiting = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
-  public RpcClient(ClientSettings settings, Endpoints endpoints, Scheduler scheduler) {
+  public RpcClient(
+      ClientSettings settings, Endpoints endpoints, Scheduler scheduler, PendingReleases releases) {
+    this.releases = releases;
+    this.grants = new PendingGrants(releases, scheduler);
     this.endpoints = endpoints;
     this.scheduler = scheduler;
     this.retryBudget = new TokenBucket(settings.retryBudget(), scheduler.nanoTime());
@@ -67,6 +72,11 @@ public final class RpcClient implements AutoCloseable {
   /** Sends a request. */
   public <Q, A, R> CompletableFuture<R> call(RpcCall<Q, A, R> rpcCall) {
     return call(rpcCall, timeoutNanos, attemptNanos(), writeQueue);
+  }
+
+  /** Sends a request that gives up a lease or a claim, which closing and exiting wait for. */
+  public <Q, A, R> CompletableFuture<R> release(RpcCall<Q, A, R> rpcCall) {
+    return releases.add(call(rpcCall));
   }
 
   /**
@@ -120,6 +130,16 @@ public final class RpcClient implements AutoCloseable {
   /** Runs callbacks of users. */
   public CallbackExecutor callbacks() {
     return callbacks;
+  }
+
+  /** The releases in flight. */
+  public PendingReleases releases() {
+    return releases;
+  }
+
+  /** The requests for leases, claims and registrations in flight. */
+  public PendingGrants grants() {
+    return grants;
   }
 
   Endpoints endpoints() {

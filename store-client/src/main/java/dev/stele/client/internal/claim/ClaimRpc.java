@@ -4,6 +4,7 @@ package dev.stele.client.internal.claim;
 import dev.stele.client.ClaimGrant;
 import dev.stele.client.FactKey;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.internal.call.PendingReleases;
 import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod.ClaimMethods;
@@ -26,6 +27,10 @@ final class ClaimRpc {
 
   ClaimRpc(RpcClient rpcClient) {
     this.rpcClient = rpcClient;
+  }
+
+  PendingReleases releases() {
+    return rpcClient.releases();
   }
 
   CompletableFuture<ClaimGrant> next(String pool, LeaseRef lease) {
@@ -94,7 +99,7 @@ final class ClaimRpc {
 
   CompletableFuture<Long> release(
       FactKey<Claim> claim, long epoch, LeaseRef lease, boolean retire) {
-    return rpcClient.call(
+    return rpcClient.release(
         new RpcCall<>(
             ClaimMethods.RELEASE_CLAIM,
             Route.LEADER,

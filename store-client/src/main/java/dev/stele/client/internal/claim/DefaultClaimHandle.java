@@ -159,8 +159,13 @@ final class DefaultClaimHandle implements ClaimHandle {
   }
 
   @Override
-  @SuppressWarnings("FutureReturnValueIgnored") // whoever wants to know calls release
   public void close() {
+    giveBack();
+    calls.releases().awaitIfExiting();
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // the end of the lease releases it otherwise
+  void giveBack() {
     if (state() != State.LOST) {
       release();
     }

@@ -19,8 +19,8 @@ import dev.stele.client.TxnResult;
 import dev.stele.client.Written;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.FencedException;
-import dev.stele.client.internal.call.CallerInterest;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.call.PendingGrants;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.facts.LeaseGuards;
@@ -42,6 +42,7 @@ import java.util.function.Supplier;
 /** The claims of a client. Thread-safe. */
 public final class DefaultClaims implements Claims, AutoCloseable {
   private final ClaimRpc calls;
+  private final PendingGrants grants;
   private final Facts facts;
   private final OwnedClaims ownership;
 
@@ -52,6 +53,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
    */
   public DefaultClaims(RpcClient rpcClient, Facts facts, Watches watches, Scheduler scheduler) {
     this.calls = new ClaimRpc(rpcClient);
+    this.grants = rpcClient.grants();
     this.facts = facts;
     this.ownership = new OwnedClaims(calls, facts, watches, scheduler, rpcClient.callbacks());
   }
@@ -74,7 +76,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
 
   @Override
   public CompletableFuture<ClaimGrant> next(String pool, LeaseRef lease) {
-    return CallerInterest.orGivenBack(calls.next(pool, lease), grant -> giveBack(grant, lease));
+    return grants.offer(calls.next(pool, lease), () -> {}, grant -> giveBack(grant, lease));
   }
 
   @Override
@@ -85,8 +87,8 @@ public final class DefaultClaims implements Claims, AutoCloseable {
 
   @Override
   public CompletableFuture<ClaimGrant> takeover(FactKey<Claim> claim, long epoch, LeaseRef lease) {
-    return CallerInterest.orGivenBack(
-        calls.takeover(claim, epoch, lease), grant -> giveBack(grant, lease));
+    return grants.offer(
+        calls.takeover(claim, epoch, lease), () -> {}, grant -> giveBack(grant, lease));
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the end of the lease gives it back otherwise
@@ -94,29 +96,16 @@ public final class DefaultClaims implements Claims, AutoCloseable {
     calls.release(grant.key(), grant.epoch(), lease, false);
   }
 
-  /** If the caller cancels the future, a claim that is still granted is released. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into what is given
   private CompletableFuture<ClaimHandle> hold(
       LeaseHandle lease, Supplier<CompletableFuture<ClaimGrant>> request) {
     Optional<FencedException> refusal = LeaseGuards.refusal(lease, "lease");
     if (refusal.isPresent()) {
       return ClientFuture.failed(refusal.get());
     }
-    CompletableFuture<ClaimHandle> given = new ClientFuture<>();
-    request
-        .get()
-        .whenComplete(
-            (grant, failure) -> {
-              if (grant == null) {
-                given.completeExceptionally(failure);
-                return;
-              }
-              ClaimHandle handle = ownership.hold(grant, lease);
-              if (!given.complete(handle)) {
-                handle.close();
-              }
-            });
-    return given;
+    return grants.offer(
+        request.get().thenApply(grant -> ownership.hold(grant, lease)),
+        () -> {},
+        claim -> ((DefaultClaimHandle) claim).giveBack());
   }
 
   @Override

@@ -27,6 +27,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A process leads only while it can work. It does not campaign while its office reports an
  * obstacle, steps down when an obstacle lasts for a TTL, and stops renewing the lease when the work
- * of an ending term does not return.
+ * of an ending term does not return, or when its own callbacks no longer run.
  *
  * <p>All work of a term returns first, then the lease is released, and only then is the next one
  * requested. So a new term never overlaps with this process's earlier work. Thread-safe; no lock is
@@ -64,6 +65,9 @@ final class Campaign {
   /** How often the office is asked for obstacles. */
   private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /** How many checks may be missed in addition to those of one TTL. */
+  private static final int SPARE_CHECKS = 3;
+
   /** An acquisition that has not failed after this time is queued behind another holder. */
   private static final long QUEUED_NANOS = TimeUnit.SECONDS.toNanos(2);
 
@@ -76,6 +80,9 @@ final class Campaign {
   private final Leases leases;
   private final Facts facts;
   private final Scheduler time;
+  private final Scheduler watchdog;
+  private final WorkThreads threads;
+  private final AtomicInteger missedChecks = new AtomicInteger();
   private final BackgroundSteps steps;
   private final String name;
   private final LeaseOptions options;
@@ -120,13 +127,17 @@ final class Campaign {
    *
    * @param owner the subject of log lines
    * @param name of the lease; empty for one that the store names
+   * @param threads run the office's work
+   * @param watchdog a timer that the application cannot block
    */
-  record Seat(String owner, String name, Duration ttl) {}
+  record Seat(String owner, String name, Duration ttl, WorkThreads threads, Scheduler watchdog) {}
 
   Campaign(Leases leases, Facts facts, Scheduler time, Seat seat, Office office) {
     this.leases = leases;
     this.facts = facts;
     this.time = time;
+    this.watchdog = seat.watchdog();
+    this.threads = seat.threads();
     this.steps = new BackgroundSteps(seat.owner(), time);
     this.name = seat.name();
     this.options = LeaseOptions.ttl(seat.ttl()).waitingUpTo(LeaseOptions.MAX_DURATION);
@@ -167,11 +178,40 @@ final class Campaign {
     checkRegularly();
   }
 
+  @SuppressWarnings("FutureReturnValueIgnored") // the JVM is exiting
   private void checkRegularly() {
-    if (!isClosing()) {
-      time.schedule(CHECK_NANOS, this::checkRegularly);
+    if (stopped.isDone()) {
+      return;
+    }
+    missedChecks.set(0);
+    time.schedule(CHECK_NANOS, this::checkRegularly);
+    if (threads.isExiting()) {
+      // Shutdown hooks can take any time, and this work never continues.
+      stop();
+      if (threads.allWaitForClose()) {
+        resign(true);
+      }
+    } else if (!isClosing()) {
       check();
     }
+  }
+
+  /**
+   * Renewals need no thread of the application, but this class and all responses need its callback
+   * executor. Counting ticks instead of time ignores pauses of the whole process.
+   */
+  private void watch(LeaseHandle held) {
+    if (held.state() == LeaseState.LOST) {
+      return;
+    }
+    if (missedChecks.incrementAndGet() <= graceNanos / CHECK_NANOS + SPARE_CHECKS) {
+      watchdog.schedule(CHECK_NANOS, () -> watch(held));
+      return;
+    }
+    held.stopRenewing();
+    LOG.atError()
+        .log(
+            steps.owner() + " stops renewing its lease: the client's callback executor is blocked");
   }
 
   private synchronized boolean isClosing() {
@@ -281,6 +321,8 @@ final class Campaign {
 
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void lead(LeaseHandle held) {
+    missedChecks.set(0);
+    watch(held);
     CompletableFuture<?> work;
     try {
       work = office.begin(new Term(held, facts.guardedBy(held)));
@@ -451,5 +493,20 @@ final class Campaign {
       endTerm(held, false);
     }
     return stopped.copy();
+  }
+
+  private synchronized Optional<LeaseHandle> lease() {
+    return Optional.ofNullable(lease);
+  }
+
+  /** Interrupts the work of the current term. */
+  void interrupt() {
+    lease().ifPresent(held -> endTerm(held, true));
+  }
+
+  /** See {@link Closer.Participant#resign}. */
+  @SuppressWarnings("FutureReturnValueIgnored") // closing waits for it
+  void resign(boolean release) {
+    lease().ifPresent(release ? LeaseHandle::release : LeaseHandle::stopRenewing);
   }
 }

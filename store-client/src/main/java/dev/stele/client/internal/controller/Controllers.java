@@ -19,6 +19,7 @@ import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.call.PendingReleases;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.ControllerContext.Spec;
 import dev.stele.client.internal.controller.ControllerContext.Sweep;
@@ -48,16 +49,40 @@ public final class Controllers implements AutoCloseable {
 
   private final StoreClient client;
   private final Scheduler time;
+  private final Scheduler watchdog;
+  private final Closer closer;
   private final ObservationRegistry observations;
   private final Parts parts;
   private final Set<DefaultOutbox> outboxes = ConcurrentHashMap.newKeySet();
 
-  /** Controllers on this machine's threads. */
-  public Controllers(StoreClient client, Scheduler time, ObservationRegistry observations) {
-    this(client, time, observations, new Parts() {});
+  /**
+   * Controllers on this machine's threads.
+   *
+   * @param time runs its tasks as callbacks
+   * @param watchdog the same clock, with timers that the application cannot block
+   */
+  public Controllers(
+      StoreClient client,
+      Scheduler time,
+      Scheduler watchdog,
+      PendingReleases releases,
+      ObservationRegistry observations) {
+    this(client, time, watchdog, releases, observations, new Parts() {});
   }
 
   Controllers(StoreClient client, Scheduler time, ObservationRegistry observations, Parts parts) {
+    this(client, time, time, new PendingReleases(Duration.ZERO), observations, parts);
+  }
+
+  private Controllers(
+      StoreClient client,
+      Scheduler time,
+      Scheduler watchdog,
+      PendingReleases releases,
+      ObservationRegistry observations,
+      Parts parts) {
+    this.watchdog = watchdog;
+    this.closer = new Closer(releases);
     this.client = client;
     this.time = time;
     this.observations = observations;
@@ -184,7 +209,7 @@ public final class Controllers implements AutoCloseable {
       Scheduler time = controllers.time;
       String owner = "the worker of pool " + pool;
       // Without a name the store generates one, so each process has its own lease.
-      Campaign.Seat seat = new Campaign.Seat(owner, "", ttl);
+      Campaign.Seat seat = new Campaign.Seat(owner, "", ttl, threads, controllers.watchdog);
       PoolWorkers workers =
           new PoolWorkers(
               new Setting(
@@ -199,9 +224,10 @@ public final class Controllers implements AutoCloseable {
                   new BackgroundSteps(owner, time),
                   new AtomicLong()),
               parts.informer(client.informer().select(Kinds.CLAIM, pool + "/")),
-              office -> new Campaign(parts.leases(client), client.facts(), time, seat, office));
+              office -> new Campaign(parts.leases(client), client.facts(), time, seat, office),
+              controllers.closer);
       workers.begin();
-      return workers;
+      return controllers.closer.add(workers);
     }
   }
 
@@ -210,6 +236,11 @@ public final class Controllers implements AutoCloseable {
     DefaultOutbox outbox = new DefaultOutbox(client.facts(), time, outboxes::remove);
     outboxes.add(outbox);
     return outbox;
+  }
+
+  /** Stops all electors, controllers and workers, and waits briefly for their work to return. */
+  public void stopAll() {
+    closer.closeAll();
   }
 
   /** Stops everything that would wait forever once the client is closed. */
@@ -244,10 +275,10 @@ public final class Controllers implements AutoCloseable {
               controllers.parts.leases(client),
               client.facts(),
               controllers.time,
-              new Campaign.Seat("elector " + lease, lease, ttl),
+              new Campaign.Seat("elector " + lease, lease, ttl, threads, controllers.watchdog),
               new DefaultElector.LeaderOffice(leader, threads));
       campaign.begin();
-      return new DefaultElector(campaign);
+      return controllers.closer.add(new DefaultElector(campaign, threads, controllers.closer));
     }
   }
 
@@ -369,7 +400,9 @@ public final class Controllers implements AutoCloseable {
       Leases leases = controllers.parts.leases(client);
       RunsFactory runs =
           oldest == null
-              ? controller -> new Elected(controller, facts, leases, leaseTtl, controllers.parts)
+              ? controller ->
+                  new Elected(
+                      controller, facts, leases, leaseTtl, controllers.parts, controllers.watchdog)
               : controller -> new Everywhere(controller, facts, oldest);
       DefaultController<T> controller =
           new DefaultController<>(
@@ -393,9 +426,10 @@ public final class Controllers implements AutoCloseable {
                   client::lastRevision,
                   Optional.ofNullable(reports),
                   controllers.observations),
-              runs);
+              runs,
+              controllers.closer);
       controller.begin();
-      return controller;
+      return controllers.closer.add(controller);
     }
   }
 }

@@ -15,6 +15,7 @@ import dev.stele.client.informer.Change;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.Controllers.Parts;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,10 +30,14 @@ import org.jspecify.annotations.Nullable;
  * A controller. Its informer always runs, so that a standby is ready, and it runs a term whenever
  * this process may act. Thread-safe.
  */
-final class DefaultController<T> implements Controller {
+final class DefaultController<T> implements Controller, Closer.Participant {
   private static final long CONTROL_KIND_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** Hung reconciliations have been interrupted by then, and still occupy all threads. */
+  private static final long BUSY_NANOS = Task.HUNG_NANOS * 3 / 2;
+
   private final ControllerContext<T> context;
+  private final Closer closer;
   private final BackgroundSteps steps;
   private final Runs runs;
   private volatile @Nullable ControllerTerm<T> term;
@@ -53,6 +58,10 @@ final class DefaultController<T> implements Controller {
 
     /** Completes once all passes have returned, and the lease is released if there is one. */
     CompletableFuture<?> stop();
+
+    void interrupt();
+
+    default void resign(boolean release) {}
   }
 
   /** Creates the strategy that starts the terms of {@code controller}. */
@@ -60,7 +69,8 @@ final class DefaultController<T> implements Controller {
     Runs of(DefaultController<?> controller);
   }
 
-  DefaultController(ControllerContext<T> context, RunsFactory runs) {
+  DefaultController(ControllerContext<T> context, RunsFactory runs, Closer closer) {
+    this.closer = closer;
     this.context = context;
     this.steps = new BackgroundSteps(context.owner(), context.time());
     this.runs = runs.of(this);
@@ -126,7 +136,9 @@ final class DefaultController<T> implements Controller {
 
   private Optional<String> termObstacle() {
     ControllerTerm<T> now = term;
-    return now == null ? Optional.empty() : now.obstacle();
+    return Optional.ofNullable(now)
+        .flatMap(ControllerTerm::obstacle)
+        .or(() -> context.threads().obstacle(context.time().nanoTime(), BUSY_NANOS));
   }
 
   @Override
@@ -189,11 +201,27 @@ final class DefaultController<T> implements Controller {
 
   @Override
   public void close() {
-    DefaultElector.await(stop(), DefaultElector.CLOSE_NANOS);
+    closer.close(this);
   }
 
-  /** As {@link #close}, without waiting. Passes in flight keep the view that they have. */
-  CompletableFuture<?> stop() {
+  @Override
+  public void interrupt() {
+    runs.interrupt();
+  }
+
+  @Override
+  public void resign(boolean release) {
+    runs.resign(release);
+  }
+
+  @Override
+  public WorkThreads threads() {
+    return context.threads();
+  }
+
+  /** Passes in flight keep the view that they have. */
+  @Override
+  public CompletableFuture<?> stop() {
     closed = true;
     CompletableFuture<?> stopped = runs.stop();
     context.informer().close();
@@ -208,13 +236,23 @@ final class DefaultController<T> implements Controller {
     private final Campaign campaign;
 
     Elected(
-        DefaultController<?> controller, Facts facts, Leases leases, Duration ttl, Parts parts) {
+        DefaultController<?> controller,
+        Facts facts,
+        Leases leases,
+        Duration ttl,
+        Parts parts,
+        Scheduler watchdog) {
       ControllerContext<?> context = controller.context;
       this.controller = controller;
       this.leases = leases;
       this.cache = new CacheHealth(context.informer(), CacheHealth.MAX_AGE);
       Campaign.Seat seat =
-          new Campaign.Seat(context.owner(), "controllers/" + context.spec().name(), ttl);
+          new Campaign.Seat(
+              context.owner(),
+              "controllers/" + context.spec().name(),
+              ttl,
+              context.threads(),
+              watchdog);
       this.campaign = new Campaign(leases, facts, context.time(), seat, parts.office(this));
     }
 
@@ -263,6 +301,16 @@ final class DefaultController<T> implements Controller {
     @Override
     public CompletableFuture<?> stop() {
       return campaign.stop();
+    }
+
+    @Override
+    public void interrupt() {
+      campaign.interrupt();
+    }
+
+    @Override
+    public void resign(boolean release) {
+      campaign.resign(release);
     }
   }
 
@@ -377,6 +425,11 @@ final class DefaultController<T> implements Controller {
         controller.context.time().schedule(Campaign.DRAIN_NANOS, () -> controller.end(true));
       }
       return stopped.copy();
+    }
+
+    @Override
+    public void interrupt() {
+      controller.end(true);
     }
   }
 }

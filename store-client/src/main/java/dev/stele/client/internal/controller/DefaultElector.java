@@ -7,20 +7,18 @@ import dev.stele.client.controller.Term;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /** A {@link Campaign} that calls the leader callback once per term. */
-final class DefaultElector implements Elector {
-  /** The maximum time that closing waits: for work to drain, and then to react to the interrupt. */
-  static final long CLOSE_NANOS = Campaign.DRAIN_NANOS + 2 * Campaign.HEED_NANOS;
-
+final class DefaultElector implements Elector, Closer.Participant {
   private final Campaign campaign;
+  private final WorkThreads threads;
+  private final Closer closer;
 
-  DefaultElector(Campaign campaign) {
+  DefaultElector(Campaign campaign, WorkThreads threads, Closer closer) {
     this.campaign = campaign;
+    this.threads = threads;
+    this.closer = closer;
   }
 
   @Override
@@ -30,25 +28,27 @@ final class DefaultElector implements Elector {
 
   @Override
   public void close() {
-    await(stop(), CLOSE_NANOS);
+    closer.close(this);
   }
 
-  /** As {@link #close}, without waiting. */
-  CompletableFuture<?> stop() {
+  @Override
+  public CompletableFuture<?> stop() {
     return campaign.stop();
   }
 
-  /** Waits for the end of work. An interrupt ends the wait and stays set. */
-  static void await(CompletableFuture<?> stopped, long nanos) {
-    try {
-      stopped.get(nanos, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } catch (TimeoutException e) {
-      // The campaign has logged it and stopped renewing the lease.
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e);
-    }
+  @Override
+  public void interrupt() {
+    campaign.interrupt();
+  }
+
+  @Override
+  public void resign(boolean release) {
+    campaign.resign(release);
+  }
+
+  @Override
+  public WorkThreads threads() {
+    return threads;
   }
 
   /** Calls a leader for each term. Thread-safe. */

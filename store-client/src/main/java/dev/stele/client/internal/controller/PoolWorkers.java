@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * The cache only signals when to ask, so without it the workers continue by polling. Thread-safe;
  * no lock is held during calls to other components.
  */
-final class PoolWorkers implements Workers, Campaign.Office {
+final class PoolWorkers implements Workers, Campaign.Office, Closer.Participant {
   /** The polling interval for items that the informer misses. */
   static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(30);
 
@@ -46,6 +46,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
   private final Setting setting;
   private final Informer informer;
   private final Campaign campaign;
+  private final Closer closer;
   private volatile @Nullable Shift shift;
   private volatile boolean closed;
 
@@ -59,7 +60,8 @@ final class PoolWorkers implements Workers, Campaign.Office {
    *
    * @param informer of the pool's claims
    */
-  PoolWorkers(Setting setting, Informer informer, CampaignFactory campaigns) {
+  PoolWorkers(Setting setting, Informer informer, CampaignFactory campaigns, Closer closer) {
+    this.closer = closer;
     this.setting = setting;
     this.informer = informer;
     this.campaign = campaigns.of(this);
@@ -104,6 +106,12 @@ final class PoolWorkers implements Workers, Campaign.Office {
     }
   }
 
+  /** A job may take any time, so jobs that wait behind running ones are no obstacle. */
+  @Override
+  public Optional<String> obstacle() {
+    return setting.threads().obstacle(setting.time().nanoTime(), Long.MAX_VALUE);
+  }
+
   @Override
   public int running() {
     Shift now = shift;
@@ -122,11 +130,26 @@ final class PoolWorkers implements Workers, Campaign.Office {
 
   @Override
   public void close() {
-    DefaultElector.await(stop(), DefaultElector.CLOSE_NANOS);
+    closer.close(this);
   }
 
-  /** As {@link #close}, without waiting. */
-  CompletableFuture<?> stop() {
+  @Override
+  public void interrupt() {
+    campaign.interrupt();
+  }
+
+  @Override
+  public void resign(boolean release) {
+    campaign.resign(release);
+  }
+
+  @Override
+  public WorkThreads threads() {
+    return setting.threads();
+  }
+
+  @Override
+  public CompletableFuture<?> stop() {
     closed = true;
     CompletableFuture<?> stopped = campaign.stop();
     informer.close();
@@ -215,7 +238,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
         }
       }
       if (claim != null && late) {
-        claim.close();
+        CompletableFuture<?> unused = claim.release();
       } else if (item != null) {
         item.start();
       }

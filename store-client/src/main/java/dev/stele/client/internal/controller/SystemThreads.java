@@ -2,16 +2,20 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.Calls;
+import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.controller.WorkThreads.Running;
 import dev.stele.client.internal.log.Log;
-import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** Work threads backed by JVM threads. */
@@ -23,7 +27,20 @@ public final class SystemThreads implements WorkThreads {
   /** After this many consecutive tasks, the thread yields to other tasks of the executor. */
   private static final int MAX_IN_ROW = 100;
 
+  /** Work that waits this long for a thread, while none of this owner's work runs, is starved. */
+  private static final long STARVED_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  private static final ThreadLocal<@Nullable OnThread> CURRENT = new ThreadLocal<>();
+
   private final Executor executor;
+
+  /** Work that is queued or running. */
+  private final Set<OnThread> active = ConcurrentHashMap.newKeySet();
+
+  private final AtomicLong starts = new AtomicLong();
+  private volatile @Nullable Throwable rejection;
+  private long startsSeen = -1;
+  private long seenNanos;
 
   /** Uses threads of this executor, one per concurrent task. */
   SystemThreads(Executor executor) {
@@ -31,16 +48,12 @@ public final class SystemThreads implements WorkThreads {
   }
 
   /**
-   * Uses virtual threads if the JVM has them, otherwise daemon threads that exit when idle. The
-   * caller bounds their number.
+   * Uses daemon threads that exit when idle. The caller bounds their number. Virtual threads are
+   * never preempted, so one that computes could stop all others.
    *
    * @param name prefix of the thread names
    */
   public static SystemThreads named(String name) {
-    ThreadFactory virtual = virtual(name);
-    if (virtual != null) {
-      return new SystemThreads(work -> virtual.newThread(work).start());
-    }
     AtomicInteger number = new AtomicInteger();
     return new SystemThreads(
         new ThreadPoolExecutor(
@@ -56,36 +69,33 @@ public final class SystemThreads implements WorkThreads {
             }));
   }
 
-  /**
-   * {@code Thread.ofVirtual().name(name, 1).factory()}, which the targeted Java release cannot call
-   * directly.
-   */
-  private static @Nullable ThreadFactory virtual(String name) {
-    try {
-      Object builder = Thread.class.getMethod("ofVirtual").invoke(null);
-      Class<?> type = Class.forName("java.lang.Thread$Builder");
-      Method named = type.getMethod("name", String.class, long.class);
-      return (ThreadFactory) type.getMethod("factory").invoke(named.invoke(builder, name, 1L));
-    } catch (ReflectiveOperationException older) {
-      return null;
-    }
-  }
-
   @Override
   public Running start(Runnable work) {
     OnThread running = new OnThread(work);
-    executor.execute(running);
+    active.add(running);
+    try {
+      executor.execute(running);
+    } catch (RuntimeException | Error e) {
+      active.remove(running);
+      rejection = e;
+      throw e;
+    }
+    rejection = null;
     return running;
   }
 
   @Override
   public Running startNext(Runnable next) {
-    OnThread ending = OnThread.CURRENT.get();
-    if (ending == null || ending.next != null || ending.inRow == MAX_IN_ROW) {
+    OnThread ending = CURRENT.get();
+    if (ending == null
+        || !active.contains(ending)
+        || ending.next != null
+        || ending.inRow == MAX_IN_ROW) {
       return start(next);
     }
     ending.next = new OnThread(next);
     ending.next.inRow = ending.inRow + 1;
+    active.add(ending.next);
     return ending.next;
   }
 
@@ -94,14 +104,57 @@ public final class SystemThreads implements WorkThreads {
     return Calls.await(future);
   }
 
-  /** Tracks the thread of a task, so that an interrupt never hits the next task on that thread. */
-  private static final class OnThread implements Runnable, Running {
-    private static final ThreadLocal<@Nullable OnThread> CURRENT = new ThreadLocal<>();
+  @Override
+  public Optional<String> obstacle(long nowNanos, long busyNanos) {
+    boolean running = active.stream().anyMatch(task -> task.thread != null);
+    boolean queued = active.stream().anyMatch(task -> task.thread == null);
+    if (queuedNanos(queued, nowNanos) >= (running ? busyNanos : STARVED_NANOS)) {
+      return Optional.of("its executor does not start its work");
+    }
+    if (running || queued || rejection == null) {
+      return Optional.empty();
+    }
+    try {
+      // No work is submitted while there is an obstacle, so only a probe can clear it.
+      start(() -> {});
+      return Optional.empty();
+    } catch (RuntimeException | Error e) {
+      return Optional.of("its executor rejects its work: " + e);
+    }
+  }
 
+  /** For how long work has been queued without any work starting. */
+  private synchronized long queuedNanos(boolean queued, long nowNanos) {
+    long started = queued ? starts.get() : -1;
+    if (!queued || started != startsSeen) {
+      startsSeen = started;
+      seenNanos = nowNanos;
+    }
+    return nowNanos - seenNanos;
+  }
+
+  @Override
+  public boolean isExiting() {
+    return JvmExit.hasBegun() && active.stream().anyMatch(OnThread::isExiting);
+  }
+
+  @Override
+  public boolean allWaitForClose() {
+    OnThread caller = CURRENT.get();
+    if (caller != null && active.contains(caller)) {
+      caller.closes = true;
+    }
+    List<OnThread> all = List.copyOf(active);
+    return !all.isEmpty() && all.stream().allMatch(task -> task.closes || task.isExiting());
+  }
+
+  /** Tracks the thread of a task, so that an interrupt never hits the next task on that thread. */
+  private final class OnThread implements Runnable, Running {
     private final Runnable work;
     private @Nullable OnThread next;
     private int inRow;
-    private @Nullable Thread thread;
+    private volatile @Nullable Thread thread;
+    private volatile boolean closes;
     private boolean interrupted;
 
     OnThread(Runnable work) {
@@ -125,7 +178,13 @@ public final class SystemThreads implements WorkThreads {
       }
     }
 
+    boolean isExiting() {
+      Thread runner = thread;
+      return runner != null && JvmExit.blocks(runner);
+    }
+
     private void runAlone() {
+      starts.incrementAndGet();
       synchronized (this) {
         thread = Thread.currentThread();
         if (interrupted) {
@@ -135,6 +194,7 @@ public final class SystemThreads implements WorkThreads {
       try {
         work.run();
       } finally {
+        active.remove(this);
         synchronized (this) {
           thread = null;
           Thread.interrupted();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** Runs application code that may take long and may be interrupted. Thread-safe. */
@@ -22,6 +23,28 @@ public interface WorkThreads {
 
   /** Waits for a response on a work thread; throws the request's failure. */
   <T> T await(CompletableFuture<T> future) throws InterruptedException;
+
+  /**
+   * Why work gets no thread; empty if it does. Never blocks.
+   *
+   * @param busyNanos how long running work may keep other work waiting
+   */
+  default Optional<String> obstacle(long nowNanos, long busyNanos) {
+    return Optional.empty();
+  }
+
+  /** Whether some work has called {@link System#exit}. */
+  default boolean isExiting() {
+    return false;
+  }
+
+  /**
+   * Whether there is work, and all of it waits for its owner to close: it has called this method,
+   * or {@link System#exit}.
+   */
+  default boolean allWaitForClose() {
+    return false;
+  }
 
   /** Work that was started. */
   interface Running {

@@ -12,6 +12,7 @@ import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.SharedCall;
+import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.EpochTracker;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -27,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +56,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
   private final List<CompletableFuture<LeaseStatus>> awaiting = new ArrayList<>();
   private final SharedCall<LeaseChange> ending = new SharedCall<>();
   private boolean tasksEnded;
+  private @Nullable CompletableFuture<@Nullable Void> tasksReturned;
+  private volatile @Nullable Function<LeaseRef, CompletableFuture<LeaseChange>> release;
   // Used only in the renewer's context.
   private LeaseStatus announced = new LeaseStatus(LeaseState.HELD, Optional.empty(), "");
   private long wakeNanos;
@@ -191,9 +196,40 @@ final class DefaultLeaseHandle implements LeaseHandle {
   }
 
   private void forget(LeaseTask<?> task) {
+    CompletableFuture<@Nullable Void> returned;
     synchronized (tasks) {
       tasks.remove(task);
+      returned = tasks.isEmpty() ? tasksReturned : null;
     }
+    if (returned != null) {
+      returned.complete(null);
+    }
+  }
+
+  /** Sets the request of {@link #releaseWithClient}: a member deregisters instead. Any thread. */
+  void releaseBy(Function<LeaseRef, CompletableFuture<LeaseChange>> request) {
+    release = request;
+  }
+
+  /** Loses the lease, and releases it when its tasks have returned. Any thread. */
+  @SuppressWarnings("FutureReturnValueIgnored") // closing waits for it
+  void releaseWithClient() {
+    if (state() == LeaseState.LOST) {
+      return;
+    }
+    deadline.lose(LeaseLoss.CLIENT_CLOSED, "");
+    renewer.execute(() -> renewer.look(this));
+    CompletableFuture<@Nullable Void> returned = new ClientFuture<>();
+    synchronized (tasks) {
+      tasks.removeIf(LeaseTask::waitsForClose);
+      tasksReturned = returned;
+      if (tasks.isEmpty()) {
+        returned.complete(null);
+      }
+    }
+    Function<LeaseRef, CompletableFuture<LeaseChange>> request =
+        Objects.requireNonNullElse(release, calls::release);
+    calls.releases().add(returned.thenCompose(none -> ending.ask(() -> request.apply(ref))));
   }
 
   @Override
@@ -216,6 +252,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
   @SuppressWarnings("FutureReturnValueIgnored") // whoever wants to know calls release
   public void close() {
     release();
+    calls.releases().awaitIfExiting();
   }
 
   /**
@@ -416,6 +453,11 @@ final class DefaultLeaseHandle implements LeaseHandle {
       if (runner != null) {
         runner.interrupt();
       }
+    }
+
+    /** Whether the task cannot return before the calling thread does. */
+    synchronized boolean waitsForClose() {
+      return runner != null && (runner.equals(Thread.currentThread()) || JvmExit.blocks(runner));
     }
 
     /** Cancels the future, with the reason. */

@@ -12,7 +12,6 @@ import dev.stele.client.LeaseRef;
 import dev.stele.client.Leases;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
-import dev.stele.client.internal.call.CallerInterest;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.concurrent.Scheduler;
@@ -26,6 +25,7 @@ import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -67,6 +67,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   @Override
+  @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
   public CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options) {
     if (!renewer.hasRoom()) {
       return noRoom();
@@ -75,7 +76,9 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     LeaseAcquisition acquisition =
         new LeaseAcquisition(this, calls, scheduler, calls::release).fromQueue(call);
     call.next();
-    return acquisition;
+    return rpcClient
+        .grants()
+        .offer(acquisition, () -> acquisition.cancel(true), LeaseHandle::release);
   }
 
   /**
@@ -117,7 +120,11 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     if (!renewer.hasRoom()) {
       return noRoom();
     }
-    return new LeaseAcquisition(this, calls, scheduler, DefaultLeases::leave).from(lease);
+    LeaseAcquisition adoption =
+        new LeaseAcquisition(this, calls, scheduler, DefaultLeases::leave).from(lease);
+    return rpcClient
+        .grants()
+        .offer(adoption, () -> adoption.cancel(true), LeaseHandle::stopRenewing);
   }
 
   /**
@@ -158,19 +165,19 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   @Override
-  @SuppressWarnings("FutureReturnValueIgnored") // whoever cancels what is given cancels the call
+  @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
   public CompletableFuture<LeaseGrant> grant(String name, LeaseOptions options) {
     WaitingAcquire call = call(name, options, () -> true);
     call.next();
-    CompletableFuture<LeaseGrant> granted =
-        CallerInterest.orGivenBack(
+    return rpcClient
+        .grants()
+        .offer(
             call.thenApply(
                 grant ->
                     new LeaseGrant(
                         grant.lease(), Duration.ofMillis(grant.ttlMillis()), grant.duplicate())),
+            () -> call.cancel(true),
             grant -> calls.release(grant.lease()));
-    granted.whenComplete((grant, failure) -> call.cancel(true));
-    return granted;
   }
 
   @Override
@@ -201,6 +208,18 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   /** Loses the leases of {@code epoch}: the store ended them when it was restored. Any thread. */
   public void forgetEpoch(EpochTracker.Known epoch) {
     renewer.execute(() -> renewer.loseEpoch(epoch, "forgetEpoch was called"));
+  }
+
+  /** Refuses further acquisitions. */
+  public void stopAcquiring() {
+    closed = true;
+  }
+
+  /** Loses all leases, and releases each when its tasks have returned. */
+  public void releaseAll() {
+    CompletableFuture<List<DefaultLeaseHandle>> held = new ClientFuture<>();
+    renewer.execute(() -> held.complete(renewer.held()));
+    held.join().forEach(DefaultLeaseHandle::releaseWithClient);
   }
 
   /** Loses all leases and ends the stream. */

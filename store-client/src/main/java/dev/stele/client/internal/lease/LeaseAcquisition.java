@@ -44,6 +44,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   private final Scheduler scheduler;
   private final Function<LeaseRef, CompletableFuture<LeaseChange>> giveBack;
   private volatile @Nullable CompletableFuture<?> underWay;
+  private volatile @Nullable CompletableFuture<?> handled;
   private int renewals;
 
   /**
@@ -51,7 +52,6 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
    *
    * @param giveBack releases a lease that the caller no longer waits for
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // it is this one's own end
   LeaseAcquisition(
       DefaultLeases leases,
       LeaseRpc calls,
@@ -61,8 +61,19 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     this.calls = calls;
     this.scheduler = scheduler;
     this.giveBack = giveBack;
-    // Stop on any completion, because a timeout does not cancel the future.
-    whenComplete((lease, failure) -> stop());
+  }
+
+  /** Stops waiting. A lease that is still granted is given back. */
+  @Override
+  @SuppressWarnings("FutureReturnValueIgnored") // closing waits for it
+  public boolean cancel(boolean mayInterruptIfRunning) {
+    boolean cancelled = super.cancel(mayInterruptIfRunning);
+    CompletableFuture<?> outcome = handled;
+    if (cancelled && outcome != null) {
+      calls.releases().add(outcome);
+    }
+    stop();
+    return cancelled;
   }
 
   private void stop() {
@@ -79,20 +90,20 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   }
 
   /** Waits for this request. It is never stopped, so that its outcome is known. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into this
   LeaseAcquisition from(CompletableFuture<Grant> request) {
-    request.whenComplete(
-        (grant, failure) -> {
-          if (failure != null) {
-            completeExceptionally(failure);
-          } else if (isDone()) {
-            end(grant.lease());
-          } else if (isEnough(grant.ttlMillis(), grant.sinceNanos()) && !isRenewalDue(grant)) {
-            hold(grant.lease(), grant.ttlMillis(), grant.sinceNanos());
-          } else {
-            renew(grant.lease(), true);
-          }
-        });
+    handled =
+        request.whenComplete(
+            (grant, failure) -> {
+              if (failure != null) {
+                completeExceptionally(failure);
+              } else if (isDone()) {
+                end(grant.lease());
+              } else if (isEnough(grant.ttlMillis(), grant.sinceNanos()) && !isRenewalDue(grant)) {
+                hold(grant.lease(), grant.ttlMillis(), grant.sinceNanos(), true);
+              } else {
+                renew(grant.lease(), true);
+              }
+            });
     return this;
   }
 
@@ -135,7 +146,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
           } else if (failure != null) {
             completeExceptionally(ours ? leftBehind(lease, failure) : failure);
           } else if (isEnough(ttlMillis, sent.lastNanos()) || renewals == MAX_RENEWALS) {
-            hold(lease, ttlMillis, sent.lastNanos());
+            hold(lease, ttlMillis, sent.lastNanos(), ours);
           } else {
             renew(lease, ours);
           }
@@ -166,8 +177,11 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if this does not
-  private void hold(LeaseRef lease, long ttlMillis, long sinceNanos) {
+  private void hold(LeaseRef lease, long ttlMillis, long sinceNanos, boolean ours) {
     DefaultLeaseHandle held = leases.hold(lease, ttlMillis, sinceNanos);
+    if (ours) {
+      held.releaseBy(giveBack);
+    }
     if (!complete(held)) {
       held.end(LeaseLoss.RELEASED, () -> giveBack.apply(lease));
     }
@@ -202,6 +216,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     private int early;
     private boolean waited;
     private volatile @Nullable CompletableFuture<Grant> underWay;
+    private volatile @Nullable CompletableFuture<?> handled;
 
     /**
      * An acquisition that has not been sent.
@@ -236,7 +251,6 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     }
 
     /** Sends the next request. */
-    @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into this
     void next() {
       if (isDone()) {
         return;
@@ -261,14 +275,19 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
                   () -> isDone() ? beganNanos : until,
                   slice + graceNanos);
       underWay = request;
-      request.whenComplete((grant, failure) -> ended(until, grant, failure));
+      handled = request.whenComplete((grant, failure) -> ended(until, grant, failure));
       if (isDone()) {
         leave();
       }
     }
 
     /** Leaves the queue: the request is sent again, and now does not wait. */
+    @SuppressWarnings("FutureReturnValueIgnored") // closing waits for it
     private void leave() {
+      CompletableFuture<?> outcome = handled;
+      if (outcome != null) {
+        calls.releases().add(outcome);
+      }
       CompletableFuture<Grant> request = underWay;
       if (request != null && !options.longestWait().isZero()) {
         RpcClient.hurry(request);

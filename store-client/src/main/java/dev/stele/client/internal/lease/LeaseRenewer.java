@@ -282,6 +282,10 @@ final class LeaseRenewer {
     schedule();
   }
 
+  List<DefaultLeaseHandle> held() {
+    return List.copyOf(leases.values());
+  }
+
   boolean hasLeases() {
     return !leases.isEmpty();
   }

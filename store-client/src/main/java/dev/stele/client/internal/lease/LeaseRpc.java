@@ -7,6 +7,7 @@ import dev.stele.client.LeaseInfo;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeasePage;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.internal.call.PendingReleases;
 import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod.LeaseMethods;
@@ -37,6 +38,10 @@ final class LeaseRpc {
 
   LeaseRpc(RpcClient rpcClient) {
     this.rpcClient = rpcClient;
+  }
+
+  PendingReleases releases() {
+    return rpcClient.releases();
   }
 
   /** Requests a lease without waiting for it. */
@@ -132,7 +137,7 @@ final class LeaseRpc {
   }
 
   CompletableFuture<LeaseChange> release(LeaseRef lease) {
-    return rpcClient.call(
+    return rpcClient.release(
         new RpcCall<>(
             LeaseMethods.RELEASE_LEASE,
             Route.LEADER,
@@ -147,7 +152,7 @@ final class LeaseRpc {
   }
 
   CompletableFuture<LeaseChange> handOver(LeaseRef lease, String to) {
-    return rpcClient.call(
+    return rpcClient.release(
         new RpcCall<>(
             LeaseMethods.HAND_OVER_LEASE,
             Route.LEADER,

@@ -19,6 +19,7 @@ import dev.stele.client.Watch;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.call.PendingGrants;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.facts.PrefixCache;
@@ -43,6 +44,7 @@ import org.jspecify.annotations.Nullable;
 /** The members, for a client. Thread-safe. */
 public final class DefaultMembers implements Members {
   private final MemberRpc calls;
+  private final PendingGrants grants;
   private final DefaultLeases leases;
   private final Watches watches;
   private final Scheduler scheduler;
@@ -56,6 +58,7 @@ public final class DefaultMembers implements Members {
   public DefaultMembers(
       RpcClient rpcClient, DefaultLeases leases, Watches watches, Scheduler scheduler) {
     this.calls = new MemberRpc(rpcClient);
+    this.grants = rpcClient.grants();
     this.leases = leases;
     this.watches = watches;
     this.scheduler = scheduler;
@@ -68,21 +71,11 @@ public final class DefaultMembers implements Members {
     CompletableFuture<LeaseHandle> keeping =
         leases.keep(
             sent -> calls.register(registration, sent, incarnation::set), calls::deregister);
-    CompletableFuture<MemberHandle> registered = new ClientFuture<>();
-    keeping.whenComplete(
-        (lease, failure) -> {
-          if (lease == null) {
-            registered.completeExceptionally(failure);
-            return;
-          }
-          MemberHandle handle =
-              new DefaultMemberHandle(registration.name(), incarnation.get(), lease, calls);
-          if (!registered.complete(handle)) {
-            handle.close();
-          }
-        });
-    registered.whenComplete((handle, failure) -> keeping.cancel(true));
-    return registered;
+    return grants.offer(
+        keeping.<MemberHandle>thenApply(
+            lease -> new DefaultMemberHandle(registration.name(), incarnation.get(), lease, calls)),
+        () -> keeping.cancel(true),
+        MemberHandle::deregister);
   }
 
   @Override
@@ -222,6 +215,8 @@ public final class DefaultMembers implements Members {
     @SuppressWarnings("FutureReturnValueIgnored") // whoever wants to know calls deregister
     public void close() {
       deregister();
+      // The lease has ended already, so this only waits if the JVM is exiting.
+      lease.close();
     }
 
     @Override

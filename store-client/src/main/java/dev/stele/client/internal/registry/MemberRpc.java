@@ -88,7 +88,7 @@ final class MemberRpc {
   }
 
   CompletableFuture<LeaseChange> deregister(LeaseRef lease) {
-    return rpcClient.call(
+    return rpcClient.release(
         new RpcCall<>(
             MemberMethods.DEREGISTER_MEMBER,
             Route.LEADER,

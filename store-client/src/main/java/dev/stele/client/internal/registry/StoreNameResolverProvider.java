@@ -5,6 +5,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.internal.registry.StoreNameResolver.ResolvedHosts;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
+import io.grpc.NameResolverRegistry;
 import java.net.InetAddress;
 import java.net.URI;
 import java.util.function.Function;
@@ -33,6 +34,11 @@ public final class StoreNameResolverProvider extends NameResolverProvider {
   StoreNameResolverProvider(Function<String, StoreClient> connect, ResolvedHosts.Names names) {
     this.names = names;
     this.stores = new SharedClients(connect);
+  }
+
+  /** Adds a provider to gRPC's default registry. */
+  public static void register() {
+    NameResolverRegistry.getDefaultRegistry().register(new StoreNameResolverProvider());
   }
 
   @Override

@@ -63,6 +63,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   private final Optional<SslContext> tls;
   private final Optional<TokenSource> token;
   private final Part<EventLoops> loops;
+  private volatile boolean useProxy = true;
 
   /**
    * Starts no thread yet.
@@ -83,6 +84,12 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
     this.certificates = tls;
     this.connectTimeout = connectTimeout;
     this.loops = new Part<>(() -> new EventLoops(threadName, threads), EventLoops::close);
+  }
+
+  /** Sets whether later channels use the JVM's proxy settings, and returns this factory. */
+  public NettyChannels useProxy(boolean on) {
+    useProxy = on;
+    return this;
   }
 
   /** The JDK's TLS: the client's jar has no native one. */
@@ -114,6 +121,9 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
             .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
             .maxInboundMessageSize(MAX_ANSWER_BYTES);
     token.ifPresent(channel::intercept);
+    if (!useProxy) {
+      channel.proxyDetector(address -> null);
+    }
     ManagedChannel built =
         (tls.isEmpty() ? channel.usePlaintext() : channel.sslContext(tls.get())).build();
     restAfterFailures(built);

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.call;
+
+import dev.stele.client.internal.concurrent.Scheduler;
+import dev.stele.client.internal.log.Log;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The requests for a lease, a claim or a registration. What such a request wins either reaches the
+ * caller or is given back. Thread-safe.
+ */
+public final class PendingGrants {
+  /** After a wait has timed out, the caller has this long from the grant to collect it. */
+  static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private static final Log LOG = Log.of(PendingGrants.class);
+
+  private final PendingReleases releases;
+  private final Scheduler scheduler;
+  private final Set<Pending<?>> open = ConcurrentHashMap.newKeySet();
+
+  PendingGrants(PendingReleases releases, Scheduler scheduler) {
+    this.releases = releases;
+    this.scheduler = scheduler;
+  }
+
+  /**
+   * Returns the caller's future of {@code request}. A request that the caller gives up continues,
+   * because its outcome would otherwise be unknown.
+   *
+   * @param hurry makes the request end soon
+   * @param giveBack releases a grant that has no owner; must not block
+   */
+  public <T> CompletableFuture<T> offer(
+      CompletableFuture<T> request, Runnable hurry, Consumer<? super T> giveBack) {
+    Pending<T> pending = new Pending<>(hurry, giveBack);
+    open.add(pending);
+    pending.listenTo(request);
+    return pending.future;
+  }
+
+  /** Gives up all requests. The result fails the futures of their callers. */
+  public Consumer<Throwable> withdrawAll() {
+    List<Pending<?>> all = List.copyOf(open);
+    List<Pending<?>> withdrawn = all.stream().filter(Pending::withdraw).toList();
+    all.forEach(Pending::reclaimIfLapsed);
+    return failure -> withdrawn.forEach(pending -> pending.future.fail(failure));
+  }
+
+  private final class Pending<T> implements GrantFuture.Interest {
+    private final GrantFuture<T> future = new GrantFuture<>(this);
+    private final CompletableFuture<@Nullable Void> handled = new ClientFuture<>();
+    private final Runnable hurry;
+    private final Consumer<? super T> giveBack;
+
+    /** Set by the outcome or by the withdrawal, whichever comes first. */
+    private final AtomicBoolean decided = new AtomicBoolean();
+
+    private final AtomicBoolean taken = new AtomicBoolean();
+    private volatile boolean lapsed;
+    private volatile @Nullable T granted;
+
+    Pending(Runnable hurry, Consumer<? super T> giveBack) {
+      this.hurry = hurry;
+      this.giveBack = giveBack;
+    }
+
+    @SuppressWarnings("FutureReturnValueIgnored") // the outcome goes into the caller's future
+    void listenTo(CompletableFuture<T> request) {
+      request.whenComplete(this::ended).whenComplete((result, failure) -> handled.complete(null));
+    }
+
+    private void ended(@Nullable T result, @Nullable Throwable failure) {
+      boolean wanted = decided.compareAndSet(false, true);
+      open.remove(this);
+      if (failure != null) {
+        if (wanted) {
+          future.fail(failure instanceof CompletionException ? failure.getCause() : failure);
+        }
+      } else if (wanted && future.deliver(result)) {
+        granted = result;
+        awaitCollection();
+      } else {
+        giveBack.accept(result);
+      }
+    }
+
+    @Override
+    @SuppressWarnings("FutureReturnValueIgnored") // closing waits for it
+    public boolean withdraw() {
+      if (!decided.compareAndSet(false, true)) {
+        return false;
+      }
+      releases.add(handled);
+      hurry.run();
+      return true;
+    }
+
+    @Override
+    public void lapse() {
+      lapsed = true;
+      awaitCollection();
+    }
+
+    @Override
+    public void collect() {
+      taken.set(true);
+    }
+
+    private void awaitCollection() {
+      if (lapsed && granted != null && !taken.get()) {
+        open.add(this);
+        scheduler.schedule(COLLECT_NANOS, this::reclaimIfLapsed);
+      }
+    }
+
+    void reclaimIfLapsed() {
+      T result = granted;
+      open.remove(this);
+      if (lapsed && result != null && taken.compareAndSet(false, true)) {
+        giveBack.accept(result);
+        LOG.atWarn()
+            .log("releasing " + result + ": it was granted after the wait for it had ended");
+      }
+    }
+  }
+}
