@@ -26,7 +26,9 @@ final class PlaceHistory {
   private enum Origin {
     OWN,
     FOREIGN,
-    /** Encrypted without a recorded owner, of a newer format, or not readable now. */
+    /** Encrypted by a release that recorded no owner. */
+    UNRECORDED,
+    /** Of a newer format, or not readable now. */
     UNKNOWN,
     /** Its header is missing or damaged, so nothing can be restored from it. */
     USELESS
@@ -113,6 +115,12 @@ final class PlaceHistory {
     return switch (origin(old)) {
       case USELESS -> true;
       case FOREIGN, UNKNOWN -> false;
+      // The last one stays, because it may be the only backup of another cluster.
+      case UNRECORDED ->
+          all.stream()
+              .filter(other -> other.epoch() == old.epoch() && !other.isBehind(old))
+              .filter(other -> other.takenAt().isAfter(old.takenAt()))
+              .anyMatch(other -> origin(other) == Origin.UNRECORDED);
       case OWN ->
           all.stream()
               .filter(other -> other.epoch() == old.epoch())
@@ -151,7 +159,7 @@ final class PlaceHistory {
           .owner()
           .filter(owner -> owner.covers(snapshot))
           .map(owner -> of(owner.clusterId()))
-          .orElse(Origin.UNKNOWN);
+          .orElse(Origin.UNRECORDED);
     } catch (IOException unreadable) {
       return Origin.UNKNOWN;
     }

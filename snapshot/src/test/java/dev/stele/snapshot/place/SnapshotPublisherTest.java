@@ -224,7 +224,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void encryptedSnapshotsOfUnknownOriginAreKept() throws Exception {
+  void onlyTheLastEncryptedSnapshotOfAnEarlierReleaseIsKept() throws Exception {
     encrypt();
     publishSeveral();
     List<PublishedSnapshot> before = place.list();
@@ -233,7 +233,7 @@ final class SnapshotPublisherTest {
 
     cluster = "c2";
     publishSeveral();
-    assertThat(place.list()).hasSize(4).containsAll(before);
+    assertThat(place.list()).hasSize(3).contains(before.get(0));
   }
 
   @Test
