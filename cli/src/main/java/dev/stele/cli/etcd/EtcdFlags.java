@@ -37,7 +37,7 @@ final class EtcdFlags {
           initial-cluster-token cert-file key-file trusted-ca-file client-cert-auth peer-cert-file
           peer-key-file peer-trusted-ca-file peer-client-cert-auth max-txn-ops max-request-bytes
           auto-compaction-mode auto-compaction-retention election-timeout
-          watch-progress-notify-interval log-level log-format force-new-cluster""");
+          watch-progress-notify-interval log-level log-format force-new-cluster without-users""");
 
   private static final Set<String> IGNORED =
       words(
@@ -144,6 +144,7 @@ final class EtcdFlags {
     return IGNORED_SWITCHES.contains(flag)
         || flag.endsWith("client-cert-auth")
         || flag.equals("force-new-cluster")
+        || flag.equals("without-users")
         || (REFUSED.containsKey(flag) && REFUSED.get(flag).harmless().matches("true|false"));
   }
 

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
           + " the same file to the same bytes, so each node can convert its own copy.",
       "",
       "'stele snapshot restore' creates a cluster from FILE. Keys keep their revisions and"
-          + " versions, and leases their ids and TTLs. Users and roles are not copied. See"
+          + " versions, and leases their ids and TTLs. etcd's users and roles are not copied. See"
           + " docs/operations/migrate-from-etcd.md."
     },
     footer = {
@@ -70,6 +70,12 @@ public final class EtcdImportCommand extends OutputCommand {
       description = "Fail if writes continue this long after the first copy (default: 30m).")
   private Duration wait = Duration.ofMinutes(30);
 
+  @Option(
+      names = "--without-users",
+      description =
+          "Accept a snapshot of Stele whose caller could not read users and roles. The cluster will be open.")
+  private boolean acceptsNoUsers;
+
   @Mixin private RecipientOption recipients = new RecipientOption();
 
   @Override
@@ -103,7 +109,7 @@ public final class EtcdImportCommand extends OutputCommand {
 
   private Imported convert(Path given, Path target) throws InterruptedException {
     try (FileChannel source = FileArguments.seekable(terminal(), "--from-snapshot", given)) {
-      return SnapshotImport.run(terminal(), source, target, recipients.parse());
+      return SnapshotImport.run(terminal(), source, target, recipients.parse(), acceptsNoUsers);
     } catch (IOException e) {
       throw CliException.file(target, e);
     }

@@ -59,7 +59,7 @@ public final class EtcdServeCommand extends CliCommand {
     EtcdFlagSettings settings = new EtcdFlagSettings(flags, terminal);
     RestoredDirectory restored = new RestoredDirectory(terminal, settings);
     if (restored.exists()) {
-      restored.importData();
+      restored.importData(flags.isOn("without-users"));
     }
     Path directory = settings.memberDirectory();
     new ForcedCluster(terminal, settings).prepare(flags.isOn("force-new-cluster"));

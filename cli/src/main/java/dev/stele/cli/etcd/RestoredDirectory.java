@@ -52,7 +52,7 @@ final class RestoredDirectory {
   /**
    * Creates the node's data, and moves etcd's files aside. A crash leaves them for the next start.
    */
-  void importData() throws IOException, InterruptedException {
+  void importData(boolean acceptsNoUsers) throws IOException, InterruptedException {
     if (EtcdMember.hasData(member)) {
       throw EtcdFlags.invalid(
           "data-dir",
@@ -63,7 +63,7 @@ final class RestoredDirectory {
     Files.deleteIfExists(converted);
     boolean hasPermissions;
     try {
-      EtcdMember self = convert(converted);
+      EtcdMember self = convert(converted, acceptsNoUsers);
       StoreConfig config = settings.load(self).config();
       self.write(member);
       hasPermissions =
@@ -88,7 +88,8 @@ final class RestoredDirectory {
             + " can be deleted once you have a new backup");
   }
 
-  private EtcdMember convert(Path target) throws IOException, InterruptedException {
+  private EtcdMember convert(Path target, boolean acceptsNoUsers)
+      throws IOException, InterruptedException {
     try (FileChannel file = FileChannel.open(snap.resolve("db"));
         FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader database =
@@ -101,6 +102,7 @@ final class RestoredDirectory {
             "has authentication enabled, but Stele cannot import etcd's passwords: start etcd on it,"
                 + " run 'etcdctl auth disable', and restore a new snapshot");
       }
+      SnapshotImport.checkUsers(terminal, database, acceptsNoUsers);
       // Every member must derive the same ids from its own copy. etcd's ids depend on
       // --initial-cluster-token, which tells two restores of one file apart.
       List<String> ids =

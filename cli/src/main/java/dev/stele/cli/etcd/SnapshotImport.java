@@ -32,11 +32,17 @@ final class SnapshotImport {
   private SnapshotImport() {}
 
   /** Creates {@code target}, which exists only if this returns. */
-  static Imported run(Terminal terminal, FileChannel file, Path target, Recipients recipients)
+  static Imported run(
+      Terminal terminal,
+      FileChannel file,
+      Path target,
+      Recipients recipients,
+      boolean acceptsNoUsers)
       throws IOException, InterruptedException {
     try (FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader snapshot =
             EtcdSnapshotReader.open(file, target.getParent(), shown(progress))) {
+      checkUsers(terminal, snapshot, acceptsNoUsers);
       return convert(
           terminal,
           snapshot,
@@ -48,6 +54,22 @@ final class SnapshotImport {
       throw CliException.badInput("--from-snapshot", String.valueOf(e.getMessage()))
           .withAdvice("No file was created. Use a complete file from 'etcdctl snapshot save'.");
     }
+  }
+
+  /** A cluster that had authentication must not come back open unless the operator asks for it. */
+  static void checkUsers(Terminal terminal, EtcdSnapshotReader snapshot, boolean acceptsNoUsers) {
+    if (snapshot.origin().filter(origin -> !origin.hasAllPermissions()).isEmpty()) {
+      return;
+    }
+    if (!acceptsNoUsers) {
+      throw CliException.badInput(
+              "--without-users",
+              "is required, because the caller that saved this snapshot could not read users and roles")
+          .withAdvice(
+              "Use a snapshot that root or the role backup saved. With --without-users, every client has full access until you enable authentication again.");
+    }
+    terminal.note(
+        "warning: the snapshot has no users or roles, so authentication is disabled until you add them again");
   }
 
   /** Writes the keys and leases of {@code snapshot} to {@code target}. */
@@ -77,10 +99,6 @@ final class SnapshotImport {
                             progress,
                             "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
                         out)));
-    if (snapshot.origin().filter(origin -> !origin.hasAllPermissions()).isPresent()) {
-      terminal.note(
-          "warning: the snapshot was saved by a caller that may not read users and roles, so authentication is disabled until you add them again");
-    }
     if (snapshot.users() > 0) {
       terminal.note(
           "warning: the snapshot has "

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A node of {@code stele etcd serve} in this process, with certificates like kubeadm's. */
@@ -84,7 +85,10 @@ final class ServedMember implements AutoCloseable {
     Process process;
     try {
       process =
-          new ProcessBuilder(command.split(" +", -1))
+          new ProcessBuilder(
+                  Stream.of(command.split(" +", -1))
+                      .map(word -> word.equals("\"\"") ? "" : word)
+                      .toList())
               .directory(directory.toFile())
               .redirectErrorStream(true)
               .redirectOutput(log.toFile())

@@ -81,7 +81,9 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
     }
     revision = first.meta().revision();
     first.scanFacts(EtcdKeys.LEASES, this::addLease);
-    isWholeStore = first.meta().usage().byKind().entrySet().stream().allMatch(this::isSaved);
+    isWholeStore =
+        origin.filter(SteleOrigin::hasAllPermissions).isPresent()
+            && first.meta().usage().byKind().entrySet().stream().allMatch(this::isSaved);
     List<EtcdHead> page = new ArrayList<>();
     KeyRange rest = EtcdKeys.ALL;
     do {
