@@ -181,6 +181,15 @@ groups:
           description: The node keeps using its current certificates. Its log and 'stele cluster status' show the certificate and the cause.
           runbook: docs/operations/troubleshoot.md#certificate-expiry
 
+      - alert: SteleForeignPeer
+        expr: stele_alarm{alarm="FOREIGN_PEER"} == 1
+        labels:
+          severity: page
+        annotations:
+          summary: Node {{ $labels.node }} refuses a peer of another cluster or restore
+          description: Nodes have restarted empty, or one from before a restore has returned. 'stele cluster status' names the peer.
+          runbook: docs/operations/disaster-recovery.md#a-quorum
+
       - alert: SteleLogDamaged
         expr: stele_alarm{alarm="LOG_DAMAGED"} == 1
         labels:

@@ -29,6 +29,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="DISPUTED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="STALLED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 0x20}
+      - {series: 'stele_alarm{node="n0", alarm="FOREIGN_PEER"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="LOG_DAMAGED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 0x20}
@@ -80,6 +81,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="DISPUTED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="STALLED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 1x20}
+      - {series: 'stele_alarm{node="n0", alarm="FOREIGN_PEER"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="LOG_DAMAGED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 1x20}
@@ -121,6 +123,7 @@ tests:
           - {labels: '{alertname="SteleKindFilling"}', value: 1}
           - {labels: '{alertname="SteleTenantFilling"}', value: 1}
           - {labels: '{alertname="SteleCertificate"}', value: 1}
+          - {labels: '{alertname="SteleForeignPeer"}', value: 1}
           - {labels: '{alertname="SteleLogDamaged"}', value: 1}
           - {labels: '{alertname="SteleSecret"}', value: 1}
           - {labels: '{alertname="SteleMembership"}', value: 1}

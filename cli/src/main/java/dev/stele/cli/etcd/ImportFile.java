@@ -78,8 +78,7 @@ final class ImportFile implements AutoCloseable {
                 revision,
                 0,
                 Math.max(
-                    FeatureLevels.ETCD_LARGE_REQUESTS,
-                    origin.map(SteleOrigin::featureLevel).orElse(0)),
+                    FeatureLevels.TIMED_EPOCHS, origin.map(SteleOrigin::featureLevel).orElse(0)),
                 takenAt,
                 List.of(),
                 "stele etcd import" + (origin.isPresent() ? " " + cluster : ""),

@@ -106,7 +106,7 @@ final class StrangersTest {
       cluster.nodes.restart(1);
       assertThat(cluster.nodes.node(1).awaitReady(LocalCluster.START_TIMEOUT)).isTrue();
       assertThat(cluster.nodes.node(0).awaitReady(A_WHILE)).isFalse();
-      assertThat(cluster.nodes.node(0).revision()).isEqualTo(FLOOR);
+      assertThat(cluster.nodes.node(0).revision()).isGreaterThan(FLOOR);
       assertThat(cluster.nodes.node(1).revision()).isZero();
     }
   }

@@ -9,6 +9,7 @@ import dev.stele.proto.peer.v1.EtcdMemberRequest;
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
 import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.core.model.Epochs;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.transport.call.Credentials;
 import io.grpc.ChannelCredentials;
@@ -20,7 +21,9 @@ import io.grpc.TlsChannelCredentials;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -278,6 +281,33 @@ final class EtcdServeTest {
   }
 
   @Test
+  void aSnapshotWithoutItsUsersIsRestoredOnlyOnRequest() throws Exception {
+    Path backup = directory.resolve("backup.db");
+    try (ServedMember a = new ServedMember(directory, "a").start("--client-cert-auth").ready()) {
+      for (String command :
+          List.of(
+              "put /web 1",
+              "user add root:secret",
+              "user add app --no-password",
+              "role add keys",
+              "role grant-permission keys read \"\" --prefix",
+              "user grant-role app keys",
+              "auth enable")) {
+        assertThat(a.etcdctl(command)).doesNotContain("exit code");
+      }
+      assertThat(ServedMember.etcdctl(directory, a.clientUrl, "app", "snapshot save " + backup))
+          .doesNotContain("exit code");
+      a.wipe();
+      RealEtcd.snapshot("restore", backup.toString(), "--data-dir=" + a.data);
+
+      assertThatThrownBy(() -> a.start("--client-cert-auth"))
+          .hasMessageContaining("could not read users");
+      a.start("--client-cert-auth", "--without-users").ready();
+      assertThat(a.etcdctl("get /web --print-value-only")).isEqualTo("1");
+    }
+  }
+
+  @Test
   @Tag("long") // Needs etcdutl 3.5, which Debian 12 lacks.
   void aRestoreWithABumpedRevisionStartsAboveIt() throws Exception {
     Path backup = directory.resolve("backup.db");
@@ -315,12 +345,14 @@ final class EtcdServeTest {
                       + a.data
                       + " --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://127.0.0.1:0 --listen-peer-urls=http://127.0.0.1:0"))
           .contains("exit code");
+      Set<Long> epochs = new HashSet<>();
       for (int start = 0; start < 2; start++) {
         a.start(cluster, "--force-new-cluster").ready();
         assertThat(a.etcdctl("get key --print-value-only")).isEqualTo("value");
-        assertThat(a.server().revision() >> 40).as("the epoch").isOne();
+        epochs.add(a.server().revision() >> Epochs.TIMED_BITS);
         a.close();
       }
+      assertThat(epochs).as("the epochs").singleElement().isNotEqualTo(0L);
       assertThat(a.data.resolve("member/stele.epoch-0/node.json")).exists();
     }
   }

@@ -100,6 +100,8 @@ final class DisasterRecoveryPageTest {
                     node.address().api(),
                     node.address().raft(),
                     node.node().dataDir()));
+    real.put("sudo ", "");
+    real.put("-o stele -g stele ", "");
     real.put("/var/lib/stele", node.node().dataDir().toString());
     real.put("/etc/stele/server.yaml", config.toString());
     real.put("/backups/stele", folder.resolve("backups").toString());

@@ -45,6 +45,8 @@ final class DrillClients implements AutoCloseable {
   private final String clusterId;
   private final Map<String, Long> acknowledged = new ConcurrentHashMap<>();
   private final Set<String> mixed = ConcurrentHashMap.newKeySet();
+  private final Set<String> lost = ConcurrentHashMap.newKeySet();
+  private final AtomicLong highest = new AtomicLong();
   private final AtomicLong writes = new AtomicLong();
   private final ReentrantReadWriteLock gate = new ReentrantReadWriteLock(true);
   private final ScheduledExecutorService threads = Executors.newScheduledThreadPool(2);
@@ -96,6 +98,9 @@ final class DrillClients implements AutoCloseable {
     try {
       Fact<byte[]> written = client.facts().put(Keys.bytes(key), new byte[1]).join();
       acknowledged.put(key, written.modRevision());
+      if (written.modRevision() <= highest.getAndAccumulate(written.modRevision(), Math::max)) {
+        mixed.add("revision " + written.modRevision() + " is not above all earlier ones");
+      }
     } catch (CompletionException e) {
       // As the manual advises after a restore.
       if (e.getCause() instanceof WrongEpochException wrong
@@ -148,7 +153,13 @@ final class DrillClients implements AutoCloseable {
   void excuseAfter(long revision) {
     gate.writeLock().lock();
     try {
-      acknowledged.values().removeIf(written -> written > revision);
+      acknowledged.forEach(
+          (key, written) -> {
+            if (written > revision) {
+              lost.add(key);
+            }
+          });
+      acknowledged.keySet().removeAll(lost);
     } finally {
       gate.writeLock().unlock();
     }
@@ -173,10 +184,11 @@ final class DrillClients implements AutoCloseable {
         saved.add(next.get().key());
       }
     }
-    assertThat(saved).containsAll(expected).doesNotContain(FOREIGN);
+    assertThat(saved).containsAll(expected).doesNotContain(FOREIGN).noneMatch(lost::contains);
     await("the replica")
         .atMost(LocalCluster.START_TIMEOUT.multipliedBy(2))
         .until(() -> expected.stream().allMatch(key -> replica.get(Keys.bytes(key)).isPresent()));
+    assertThat(lost).noneMatch(key -> replica.get(Keys.bytes(key)).isPresent());
     assertThat(mixed).isEmpty();
     assertThat(tasks).noneMatch(Future::isDone);
   }

@@ -58,7 +58,6 @@ final class RecoveryDrillTest {
   private DrillClients clients;
   private List<StoreConfig> configs;
   private int files;
-  private long epoch;
 
   static LongStream seeds() {
     long first = Long.getLong("drill.seed", 0);
@@ -122,7 +121,7 @@ final class RecoveryDrillTest {
     crash();
     Path backup = next();
     clients.excuseAfter(clients.lastBackup(backup).revision());
-    restore(backup, ++epoch, 0, 1, 2);
+    restore(backup, 0, 1, 2);
   }
 
   /** The two form an empty cluster, which the survivor then meets. */
@@ -133,20 +132,22 @@ final class RecoveryDrillTest {
     writeForeign(b);
     cluster.restart(survivor);
     assertDoesNotServe(survivor);
+    awaitForeignPeer(survivor);
     crash();
-    restore(recover(survivor, held), ++epoch, 0, 1, 2);
+    restore(recover(survivor, held), 0, 1, 2);
   }
 
   /** The survivor is not restored with the others, and returns with its old data. */
   private void twoLost(int survivor, int b, int c) throws Exception {
     Path rescued = recover(survivor, crashKnowing(survivor));
-    restore(rescued, ++epoch, b, c);
+    restore(rescued, b, c);
     start(b, c);
     cluster.restart(survivor);
     assertDoesNotServe(survivor);
+    awaitForeignPeer(b);
     clients.awaitWrites();
     cluster.kill(survivor);
-    restore(rescued, epoch, survivor);
+    restore(rescued, survivor);
   }
 
   /** Two nodes elect a leader without the latest writes, which only the third has. */
@@ -177,7 +178,7 @@ final class RecoveryDrillTest {
         .until(() -> Files.exists(data(ahead).resolve("CORRUPT")));
     assertDoesNotServe(ahead);
     crash();
-    restore(recover(ahead, held), ++epoch, 0, 1, 2);
+    restore(recover(ahead, held), 0, 1, 2);
     cluster.mend();
     clients.resume();
   }
@@ -213,9 +214,8 @@ final class RecoveryDrillTest {
     swap(data(0), foreign);
   }
 
-  /** Both attempts have the same epoch, and a member of the first is there at the election. */
+  /** The clients use both attempts, and a member of the first is there at the election. */
   private void restoredTwice(int old, int b, int c) throws Exception {
-    clients.pause();
     Path backup = next();
     assertThat(
             stele(
@@ -227,19 +227,20 @@ final class RecoveryDrillTest {
                 cluster.endpoints().get(old)))
         .endsWith("exit code 0");
     crash();
-    restore(backup, ++epoch, 0, 1, 2);
+    long saved = revision(backup);
+    clients.excuseAfter(saved);
+    restore(backup, 0, 1, 2);
     cluster.mend();
-    writeForeign(old);
+    clients.awaitWrites();
     cluster.stop(old);
     crash();
-    restore(backup, epoch, b, c);
+    clients.excuseAfter(saved);
+    restore(backup, b, c);
     cluster.restart(old);
     start(b, c);
     assertDoesNotServe(old);
     cluster.kill(old);
-    restore(backup, epoch, old);
-    cluster.mend();
-    clients.resume();
+    restore(backup, old);
   }
 
   /** Crashes all nodes, and returns a revision that {@code node} had applied. */
@@ -253,17 +254,31 @@ final class RecoveryDrillTest {
     Path file = next();
     assertThat(stele("snapshot", "recover", data(node).toString(), file.toString()))
         .endsWith("exit code 0");
-    try (SnapshotReader reader = SnapshotReader.open(file)) {
-      assertThat(reader.header().revision()).isGreaterThanOrEqualTo(held);
-      clients.excuseAfter(reader.header().revision());
-    }
+    assertThat(revision(file)).isGreaterThanOrEqualTo(held);
+    clients.excuseAfter(revision(file));
     return file;
   }
 
-  private void restore(Path file, long newEpoch, int... nodes) throws IOException {
+  private static long revision(Path file) throws IOException {
+    try (SnapshotReader reader = SnapshotReader.open(file)) {
+      return reader.header().revision();
+    }
+  }
+
+  private void awaitForeignPeer(int node) {
+    String endpoint = cluster.endpoints().get(node);
+    await()
+        .atMost(LocalCluster.START_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(stele("cluster", "status", "--endpoints", endpoint))
+                    .contains("FOREIGN_PEER"));
+  }
+
+  private void restore(Path file, int... nodes) throws IOException {
     setAside(nodes);
     for (int node : nodes) {
-      try (SnapshotRestore backup = SnapshotRestore.open(file, OptionalLong.of(newEpoch))) {
+      try (SnapshotRestore backup = SnapshotRestore.open(file, OptionalLong.empty())) {
         DataRestore.run(backup, configs.get(node), bytes -> {});
       }
     }

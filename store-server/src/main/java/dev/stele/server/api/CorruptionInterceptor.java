@@ -26,6 +26,9 @@ import java.util.concurrent.Executor;
  * {@link Alarm#CORRUPT}. Operator and peer calls are still served: the node continues to vote and
  * to store the log. But it sends no snapshot to a peer ({@link
  * dev.stele.server.peer.CheckpointSender}).
+ *
+ * <p>The same calls are rejected until a restored store has its epoch. A watch from a revision of
+ * an earlier restore would otherwise wait for that revision, and miss that it was skipped.
  */
 final class CorruptionInterceptor implements ServerInterceptor {
   private static final Set<String> SERVED =
@@ -45,6 +48,7 @@ final class CorruptionInterceptor implements ServerInterceptor {
   private final OpenPipelines pipelines;
   private final Executor readers;
   private boolean ended;
+  private volatile boolean awaitsEpoch = true;
 
   /**
    * @param readers threads that may block
@@ -63,13 +67,19 @@ final class CorruptionInterceptor implements ServerInterceptor {
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-    if (!context.alarms().isRaised(Alarm.CORRUPT) || isServed(call.getMethodDescriptor())) {
+    boolean isCorrupt = context.alarms().isRaised(Alarm.CORRUPT);
+    if (awaitsEpoch && !context.store().meta().awaitsEpoch()) {
+      awaitsEpoch = false;
+    }
+    if (!(isCorrupt || awaitsEpoch) || isServed(call.getMethodDescriptor())) {
       return next.startCall(call, headers);
     }
     Failure failure =
-        Failure.of(
-            Reason.CORRUPT,
-            "the state of node " + context.selfId() + " is corrupt, so it has stopped serving");
+        !isCorrupt
+            ? Failure.of(Reason.NO_QUORUM, "not ready: the restored cluster is still being formed")
+            : Failure.of(
+                Reason.CORRUPT,
+                "the state of node " + context.selfId() + " is corrupt, so it has stopped serving");
     call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
     return new ServerCall.Listener<>() {};
   }

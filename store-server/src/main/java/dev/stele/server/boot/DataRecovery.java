@@ -144,6 +144,11 @@ public final class DataRecovery {
       }
       damage.ifPresent(why -> warnings.add("acknowledged writes may be missing: " + why));
     }
+    if (store.meta().awaitsEpoch()) {
+      throw refusal(
+          directory,
+          "it was restored, and never had a leader. Use the file that it was restored from");
+    }
     if (store.meta().identity().isEmpty()) {
       throw refusal(directory, "the node never had any data of a cluster");
     }

@@ -193,6 +193,7 @@ public final class DataRestore {
     RestoredLog.create(
         DataParts.RAFT.in(root),
         group,
+        backup.identity().clusterId(),
         restored.applied(),
         Duration.between(backup.header().takenAt(), Instant.now()));
     steps.accept(Step.LOG);

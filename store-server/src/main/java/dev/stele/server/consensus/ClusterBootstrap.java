@@ -2,18 +2,23 @@
 package dev.stele.server.consensus;
 
 import dev.stele.server.consensus.ratis.ConsensusSettings;
+import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -23,9 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives a new cluster its identity before any other command enters its log. Each ready leader that
- * finds no identity proposes one. If several are proposed, applying the log decides which one
- * counts.
+ * Gives a new or restored cluster its identity before any other command enters its log. Each ready
+ * leader that finds no identity proposes one. If several are proposed, applying the log decides
+ * which one counts.
  */
 final class ClusterBootstrap {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterBootstrap.class);
@@ -37,6 +42,11 @@ final class ClusterBootstrap {
   private final ConsensusSettings settings;
   private final Ticker ticker;
   private final AtomicBoolean proposing = new AtomicBoolean();
+
+  private final RestoredEpoch epoch = new RestoredEpoch();
+
+  /** Empty unless the store awaits its epoch. */
+  private final String restoredId;
 
   /** Whether this has seen that the cluster is formed. */
   private boolean formed;
@@ -50,7 +60,9 @@ final class ClusterBootstrap {
       Leadership leadership,
       StateStore store,
       ConsensusSettings settings,
-      Ticker ticker) {
+      Ticker ticker)
+      throws IOException {
+    this.restoredId = store.meta().awaitsEpoch() ? restoredId(settings.raftDirectory()) : "";
     this.settings = settings;
     this.log = log;
     this.leadership = leadership;
@@ -58,25 +70,51 @@ final class ClusterBootstrap {
     this.ticker = ticker;
   }
 
+  private static String restoredId(Path raft) throws IOException {
+    return RaftDirectory.cluster(raft)
+        .orElseThrow(
+            () ->
+                new IOException(
+                    raft
+                        + " lacks the id of the restored cluster: move the data directory away, and restore it again"));
+  }
+
   /**
    * Proposes an identity if there is none and this node leads. Called a few times a second; never
    * blocks.
    */
   void tend() {
-    if (store.meta().identity().isPresent()) {
+    StoreMeta meta = store.meta();
+    if (meta.identity().isPresent()) {
       if (!formed) {
         formed = true;
         tellOfOtherMode();
       }
       return;
     }
-    if (!leadership.standing().ready() || !proposing.compareAndSet(false, true)) {
+    if (!leadership.standing().ready() || proposing.get()) {
+      return;
+    }
+    if (meta.awaitsEpoch()) {
+      epoch
+          .choose(meta.revision(), Instant.now().getEpochSecond())
+          .ifPresent(
+              chosen ->
+                  propose(
+                      new FormCluster(
+                          new ClusterIdentity(restoredId, chosen),
+                          meta.featureLevel(),
+                          new TreeMap<>())));
       return;
     }
     ClusterIdentity identity = new ClusterIdentity(UUID.randomUUID().toString(), 0);
     // A store without the fact is open, and has no permissions for backups to carry.
     String mode = settings.authMode().equals("open") ? "" : settings.authMode();
-    FormCluster form = new FormCluster(identity, settings.maxFeatureLevel(), kinds(), mode);
+    propose(new FormCluster(identity, settings.maxFeatureLevel(), kinds(), mode));
+  }
+
+  private void propose(FormCluster form) {
+    proposing.set(true);
     CompletableFuture<Proposal> unused =
         log.propose(form, ticker.nanos() + ATTEMPT.toNanos())
             .whenComplete(

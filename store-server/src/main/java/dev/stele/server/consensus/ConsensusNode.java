@@ -167,7 +167,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   private Proposer proposer(Leadership leadership, Ticker ticker, MeterRegistry meters) {
     StoreClock clock =
         new StoreClock(ticker, () -> raft.meta().storeTimeMillis(), System::currentTimeMillis);
-    IntSupplier level = () -> raft.meta().featureLevel();
+    IntSupplier level = () -> raft.meta().identity().isEmpty() ? 0 : raft.meta().featureLevel();
     return new Proposer(leadership, level, raft, clock, ticker, sweeper, faults, meters);
   }
 

@@ -53,6 +53,7 @@ final class HealthMonitor {
       Health health = raft.checkHealth(download.get().isPresent());
       show(Alarm.STALLED, health.problem().filter(any -> health.stalled()));
       show(Alarm.LOG_DAMAGED, raft.logDamage());
+      show(Alarm.FOREIGN_PEER, raft.foreignPeer());
     } catch (IOException | RuntimeException e) {
       if (!thread.isShutdown() && !raft.closedItself()) {
         faults.fatal("cannot check this node's health", e);

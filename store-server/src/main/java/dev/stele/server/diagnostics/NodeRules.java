@@ -58,6 +58,7 @@ final class NodeRules {
             "DISK_LOW",
             "STALLED",
             "LOG_DAMAGED",
+            "FOREIGN_PEER",
             "CERTIFICATE",
             "SECRET",
             "MEMBERSHIP",

@@ -61,6 +61,11 @@ enum Problem {
       "The readiness check fails on %s",
       "Wait if the node has just started. Otherwise check its log, disk and Raft port.",
       "troubleshoot.md#replication-lag"),
+  FOREIGN_PEER(
+      CRITICAL,
+      "A peer with the data of another cluster or restore is calling %s",
+      "Find out which nodes have the data that you need. Stop the others, and keep their data.",
+      "disaster-recovery.md#a-quorum"),
   LOG_DAMAGED(
       WARNING,
       "The Raft log is damaged on %s",

@@ -37,5 +37,7 @@ public enum Alarm {
   /** A write to the Raft log hangs, or the node has stopped applying committed entries. */
   STALLED,
   /** An entry of the Raft log cannot be read. Followers that need it install a snapshot. */
-  LOG_DAMAGED
+  LOG_DAMAGED,
+  /** A peer with the data of another cluster or restore keeps calling, and is refused. */
+  FOREIGN_PEER
 }

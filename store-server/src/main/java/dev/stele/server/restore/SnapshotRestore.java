@@ -15,6 +15,7 @@ import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.Epochs;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
@@ -124,11 +125,19 @@ public final class SnapshotRestore implements AutoCloseable {
     }
   }
 
+  /** Whether no other restore of this file will share the new cluster's epoch. */
+  public boolean hasOwnEpoch() {
+    return NewEpoch.isTimed(header());
+  }
+
   public SnapshotHeader header() {
     return reader.header();
   }
 
-  /** The identity of the new cluster: the same id with another epoch. */
+  /**
+   * The identity of the new cluster: the same id with another epoch. If the restored store {@link
+   * StoreMeta#awaitsEpoch awaits its epoch}, that will be at least this one.
+   */
   public ClusterIdentity identity() {
     return identity;
   }
@@ -166,6 +175,7 @@ public final class SnapshotRestore implements AutoCloseable {
       LogPosition applied = store.flush();
       return new Restored(
           reader.summary().orElseThrow(),
+          identity,
           leases,
           header().keepsLeases(),
           applied,
@@ -231,6 +241,7 @@ public final class SnapshotRestore implements AutoCloseable {
    * The restored state. Every node that restores the same file gets the same one.
    *
    * @param summary of the snapshot, which was read to its end
+   * @param identity see {@link SnapshotRestore#identity}
    * @param leases the number of leases that were ended
    * @param keptLeases whether the snapshot's leases were kept instead
    * @param applied the log of the new cluster starts after this position
@@ -240,6 +251,7 @@ public final class SnapshotRestore implements AutoCloseable {
    */
   public record Restored(
       SnapshotSummary summary,
+      ClusterIdentity identity,
       long leases,
       boolean keptLeases,
       LogPosition applied,
@@ -265,20 +277,8 @@ public final class SnapshotRestore implements AutoCloseable {
    * reused. The lost cluster may have written an unknown number of revisions after its snapshot.
    */
   static final class NewEpoch {
-    /** Each epoch has 2^40 revisions of its own. */
-    static final int REVISION_BITS = 40;
-
-    /**
-     * Later epochs would have revisions that JSON can't represent exactly: its numbers have 53
-     * bits.
-     */
-    static final long MAX_EPOCH = (1L << (53 - REVISION_BITS)) - 1;
-
-    /**
-     * How many revisions the lost cluster may have written after the snapshot: a month at 100,000
-     * writes a second. If that would exceed the revisions of its epoch, the next epoch is skipped.
-     */
-    static final long UNSEEN_REVISIONS = 1L << 38;
+    /** Only a timed epoch has revisions above this in practice: it was the time in 2004. */
+    private static final long TIMED_REVISIONS = 1L << 50;
 
     private NewEpoch() {}
 
@@ -288,9 +288,12 @@ public final class SnapshotRestore implements AutoCloseable {
      * @throws RestoreException if the wanted epoch is not later, or if no epoch is left
      */
     static long after(SnapshotHeader header, OptionalLong wanted) throws RestoreException {
-      long beyondRevisions = ((header.revision() + UNSEEN_REVISIONS) >>> REVISION_BITS) + 1;
-      long least = Math.max(header.epoch() + 1, beyondRevisions);
+      long least = least(header);
       long epoch = wanted.orElse(least);
+      if (isTimed(header) && least > Epochs.MAX_COUNTED && epoch > 0) {
+        // Older runbooks count the restores.
+        epoch = Math.max(epoch, least);
+      }
       if (epoch < least) {
         throw new RestoreException(
             String.format(
@@ -302,16 +305,34 @@ public final class SnapshotRestore implements AutoCloseable {
                 header.revision(),
                 least));
       }
-      if (epoch > MAX_EPOCH) {
+      if (epoch > Epochs.MAX_TIMED
+          || Epochs.firstRevision(epoch) <= header.revision()
+          || (epoch > Epochs.MAX_COUNTED
+              && least <= Epochs.MAX_COUNTED
+              && Epochs.firstRevision(epoch) < TIMED_REVISIONS)) {
         throw new RestoreException(
-            "the cluster epoch must be at most " + MAX_EPOCH + ", but is " + epoch);
+            "the cluster epoch must be at most "
+                + Epochs.MAX_COUNTED
+                + " or the current Unix time, but is "
+                + epoch);
       }
       return epoch;
     }
 
-    /** The revision of the store at the beginning of {@code epoch}. */
-    static long revision(long epoch) {
-      return epoch << REVISION_BITS;
+    private static long least(SnapshotHeader header) {
+      long unseen = header.revision() + Epochs.UNSEEN_REVISIONS;
+      boolean wasTimed = header.epoch() > Epochs.MAX_COUNTED;
+      if (isTimed(header) && (wasTimed || header.revision() >= TIMED_REVISIONS)) {
+        // The leader's clock covers the unseen revisions.
+        return Epochs.timedAfter(header.revision());
+      }
+      return wasTimed
+          ? Epochs.timedAfter(unseen)
+          : Math.max(header.epoch(), unseen >>> Epochs.COUNTED_BITS) + 1;
+    }
+
+    static boolean isTimed(SnapshotHeader header) {
+      return header.featureLevel() >= FeatureLevels.TIMED_EPOCHS;
     }
   }
 
@@ -502,13 +523,13 @@ public final class SnapshotRestore implements AutoCloseable {
      * The metadata of a store with all these facts, at the start of the cluster {@code identity}.
      */
     StoreMeta meta(ClusterIdentity identity) {
-      long revision = NewEpoch.revision(identity.epoch());
+      long revision = Epochs.firstRevision(identity.epoch());
       long sidesHash = 0;
       for (Map.Entry<String, LeaseState> leaseState : leaseStates.entrySet()) {
         sidesHash += leaseState.getValue().hash(leaseState.getKey());
       }
       return new StoreMeta(
-          Optional.of(identity),
+          NewEpoch.isTimed(header) ? Optional.empty() : Optional.of(identity),
           // A snapshot without a feature level gets level 1, whose rules fit every state.
           Math.max(1, header.featureLevel()),
           revision,

@@ -71,9 +71,11 @@ final class SyncedWatches {
 
   /** Delivers some new revisions. Returns the watches whose streams did not accept everything. */
   List<Watcher> deliver() {
-    long until = Math.min(context.feed().applied(), position + TURN_REVISIONS);
+    long applied = context.feed().applied();
+    position = Math.max(position, Math.min(applied, context.feed().skippedTo()));
+    long until = Math.min(applied, position + TURN_REVISIONS);
     if (index.isEmpty()) {
-      until = context.feed().applied();
+      until = applied;
     } else if (position < until) {
       try (HistoryReader reader = context.reader()) {
         // If the buffer has evicted a revision, the store still has it: our position pins it.

@@ -21,6 +21,7 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   private final Holds holds;
   private volatile long applied;
   private volatile long delivered;
+  private volatile long skippedTo;
   private volatile boolean watched;
   private volatile Runnable news = () -> {};
 
@@ -37,6 +38,11 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   @Override
   public void committed(List<Change> changes, StoreMeta meta) {
     if (changes.isEmpty()) {
+      if (meta.revision() > applied) {
+        skippedTo = meta.revision();
+        applied = meta.revision();
+        news.run();
+      }
       return;
     }
     int from = 0;
@@ -99,6 +105,11 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   /** The last revision that is visible in the store and complete in the event buffer. */
   long applied() {
     return applied;
+  }
+
+  /** The revision to which a restored store skipped before its first change; otherwise 0. */
+  long skippedTo() {
+    return skippedTo;
   }
 
   /** Everything up to {@code revision} was sent to the watches that keep up. */

@@ -105,6 +105,7 @@ final class DoctorTest {
             "stalled[n1]",
             "corrupt[n1]",
             "disk-low[n1]",
+            "foreign-peer[n1]",
             "log-damaged[n1]",
             "anonymous-access[n1]",
             "certificate[n1]",

@@ -11,6 +11,7 @@ import dev.stele.server.boot.DataRecovery;
 import dev.stele.server.boot.DataRecovery.Recovered;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.snapshot.SnapshotHeader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -60,7 +61,7 @@ public final class SnapshotRecoverCommand extends OutputCommand {
   @Option(
       names = "--epoch",
       paramLabel = "N",
-      description = "With --data: a higher epoch than the next one, if that was used before.")
+      description = "With --data: as for 'stele snapshot restore'.")
   private @Nullable Long epoch;
 
   @Option(
@@ -111,17 +112,16 @@ public final class SnapshotRecoverCommand extends OutputCommand {
       Path snapshot = scratch.resolve("recovered.snapshot");
       Recovered recovered = DataRecovery.run(source, snapshot, options);
       OptionalLong wanted = epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
-      long begun =
-          new RestoreWithProgress(terminal())
-              .run(snapshot, wanted, node)
-              .meta()
-              .identity()
-              .orElseThrow()
-              .epoch();
+      Restored restored = new RestoreWithProgress(terminal()).run(snapshot, wanted, node);
       report(
           recovered,
-          json(recovered).put("data", target.toString()).put("newEpoch", begun),
-          "created " + target + " for node " + node.node().id() + ", in epoch " + begun);
+          json(recovered).put("data", target.toString()),
+          "created "
+              + target
+              + " for node "
+              + node.node().id()
+              + "; "
+              + SnapshotRestoreCommand.beginning(restored));
     } finally {
       DurableFiles.REAL.delete(scratch);
     }

@@ -12,6 +12,7 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.KindNames;
+import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.place.DirectoryPlace;
@@ -70,8 +71,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
       names = "--epoch",
       paramLabel = "N",
       description =
-          "A higher epoch than the next one; use the same on all nodes. Needed if a cluster"
-              + " that was restored from this same snapshot has been lost too.")
+          "The lowest epoch to begin; use the same on all nodes. Needed for a repeated restore below feature level 6, or if the clock is wrong.")
   private @Nullable Long epoch;
 
   @Mixin private IdentityOption identity = new IdentityOption();
@@ -83,9 +83,14 @@ public final class SnapshotRestoreCommand extends OutputCommand {
     Identities identities = identity.read(terminal());
     Path snapshot = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
     if (epoch == null) {
-      requireUnusedEpoch(snapshot);
+      requireUnusedEpoch(snapshot, identities);
     }
     Restored restored = new RestoreWithProgress(terminal(), identities).run(snapshot, wanted, node);
+    if (epoch == null && !restored.meta().awaitsEpoch()) {
+      terminal()
+          .note(
+              "warning: every restore of this file begins the same epoch, because its feature level is below 6. If the cluster was restored since the snapshot, start again with a higher --epoch (docs/operations/restore.md#restore-again)");
+    }
     if (isJson()) {
       print(json(node, restored));
     } else {
@@ -95,7 +100,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
   }
 
   /** A later epoch in the same place proves an earlier restore, whose revisions must not repeat. */
-  private static void requireUnusedEpoch(Path snapshot) throws IOException {
+  private static void requireUnusedEpoch(Path snapshot, Identities identities) throws IOException {
     Optional<PublishedSnapshot> own = PublishedSnapshot.parse(snapshot.getFileName().toString());
     Path place = snapshot.toAbsolutePath().getParent();
     if (own.isEmpty() || !Files.isReadable(place)) {
@@ -104,13 +109,19 @@ public final class SnapshotRestoreCommand extends OutputCommand {
     long used =
         new DirectoryPlace(place)
             .list().stream().mapToLong(PublishedSnapshot::epoch).max().orElse(0);
-    if (used > own.get().epoch()) {
+    if (used > own.get().epoch() && !hasOwnEpoch(snapshot, identities)) {
       throw CliException.badInput(
               "--epoch", "is required, because " + place + " has a snapshot of epoch " + used)
           .withAdvice(
               "For a new cluster, pass --epoch "
                   + (used + 1)
                   + " on every node. For a late node of the running cluster, pass that cluster's epoch.");
+    }
+  }
+
+  private static boolean hasOwnEpoch(Path file, Identities identities) throws IOException {
+    try (SnapshotRestore snapshot = SnapshotRestore.open(file, identities, OptionalLong.empty())) {
+      return snapshot.hasOwnEpoch();
     }
   }
 
@@ -124,23 +135,26 @@ public final class SnapshotRestoreCommand extends OutputCommand {
   }
 
   private static String text(StoreConfig node, Restored restored) {
-    ClusterIdentity identity = restored.meta().identity().orElseThrow();
     return String.format(
         Locale.ROOT,
-        "restored %,d facts into %s, for node %s of cluster %s%nepoch %d begins at"
-            + " revision %d; %s; state %s%n%sRestore the same file on the other"
+        "restored %,d facts into %s, for node %s of cluster %s%n%s; %s; state %s%n%sRestore the same file on the other"
             + " nodes, then start them all.%n",
         restored.summary().facts(),
         node.node().dataDir(),
         node.node().id(),
         node.cluster().name(),
-        identity.epoch(),
-        restored.meta().floor(),
+        beginning(restored),
         restored.keptLeases()
             ? "leases kept"
             : String.format(Locale.ROOT, "leases ended: %,d", restored.leases()),
         hash(restored),
         permissions(node, restored).map(line -> line + System.lineSeparator()).orElse(""));
+  }
+
+  static String beginning(Restored restored) {
+    return restored.meta().awaitsEpoch()
+        ? "a new epoch begins when the nodes elect a leader"
+        : "epoch " + restored.identity().epoch() + " begins at revision " + restored.meta().floor();
   }
 
   /** What the operator needs to know about permissions in the new cluster. */
@@ -168,7 +182,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
   }
 
   private static String json(StoreConfig node, Restored restored) {
-    ClusterIdentity identity = restored.meta().identity().orElseThrow();
+    ClusterIdentity identity = restored.identity();
     ObjectNode document =
         Json.object()
             .put("data", node.node().dataDir().toString())
@@ -176,6 +190,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
             .put("cluster", node.cluster().name())
             .put("clusterId", identity.clusterId())
             .put("epoch", identity.epoch())
+            .put("epochIsMinimum", restored.meta().awaitsEpoch())
             .put("floor", restored.meta().floor())
             .put("revision", restored.meta().revision())
             .put("facts", restored.summary().facts())

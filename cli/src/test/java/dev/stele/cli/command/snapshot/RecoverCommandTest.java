@@ -108,7 +108,7 @@ final class RecoverCommandTest {
                     "--set",
                     "node.id=n0")
                 .out())
-        .contains("in epoch 1");
+        .contains("a new epoch begins");
     cluster.start();
     try (StoreClient client = cluster.client()) {
       assertThat(client.facts().get(Keys.desired("app19")).join().fact()).isPresent();
@@ -177,8 +177,12 @@ final class RecoverCommandTest {
   }
 
   @Test
-  void restoreNeedsAnEpochIfItsPlaceShowsAnEarlierRestore(@TempDir Path place) throws IOException {
-    Path old = Files.copy(saved, place.resolve(new PublishedSnapshot(0, 23, Instant.EPOCH).name()));
+  void olderBackupNeedsAnEpochIfItsPlaceShowsAnEarlierRestore(@TempDir Path place)
+      throws IOException {
+    Path old =
+        Files.copy(
+            Path.of("src/test/released/f08eff2b/backup.snapshot"),
+            place.resolve(new PublishedSnapshot(0, 23, Instant.EPOCH).name()));
     Files.createFile(place.resolve(new PublishedSnapshot(1, 1L << 40, Instant.EPOCH).name()));
     Path data = place.resolve("data");
     assertThat(

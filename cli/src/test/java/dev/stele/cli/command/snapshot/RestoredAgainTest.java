@@ -18,6 +18,8 @@ import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,11 +33,33 @@ final class RestoredAgainTest {
   @TempDir private Path folder;
 
   @Test
-  @Tag("long")
-  void eachRestoreBeginsALaterEpoch() throws IOException, InterruptedException {
+  void everyRestoreBeginsAboveAllEarlierOnes() throws IOException, InterruptedException {
     Path first = folder.resolve("first.snapshot");
     Path second = folder.resolve("second.snapshot");
     try (LostCluster cluster = LostCluster.start(1)) {
+      long revision = put(cluster);
+      save(cluster, first);
+      for (Path file : List.of(first, second, first)) {
+        try (StoreClient old = cluster.client()) {
+          old.facts().get(WEB).join();
+          cluster.lose();
+          cluster.comeBack(file);
+          assertThatThrownBy(() -> old.facts().get(WEB).join())
+              .hasCauseInstanceOf(WrongEpochException.class);
+        }
+        assertThat(cluster.nodes.node(0).revision()).isGreaterThan(revision);
+        revision = put(cluster);
+        save(cluster, second);
+      }
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void belowLevelSixTheOperatorCountsTheEpochs() throws IOException, InterruptedException {
+    Path first = folder.resolve("first.snapshot");
+    Path second = folder.resolve("second.snapshot");
+    try (LostCluster cluster = LostCluster.start(1, Map.of("node.max-feature-level", "5"))) {
       put(cluster, 1, 1);
       save(cluster, first);
       cluster.lose();
@@ -81,7 +105,7 @@ final class RestoredAgainTest {
       }
       cluster.lose(2);
       cluster.comeBack(rescued);
-      put(cluster, 2, (1L << 40) + 1);
+      assertThat(put(cluster)).isGreaterThan(1L << 40);
     }
   }
 
@@ -92,6 +116,12 @@ final class RestoredAgainTest {
   private static void save(LostCluster cluster, Path file) throws IOException {
     try (StoreClient client = cluster.client()) {
       SnapshotSaver.of(client).saveTo(file);
+    }
+  }
+
+  private static long put(LostCluster cluster) {
+    try (StoreClient client = cluster.client()) {
+      return client.facts().put(WEB, DesiredState.replicas(1)).join().modRevision();
     }
   }
 

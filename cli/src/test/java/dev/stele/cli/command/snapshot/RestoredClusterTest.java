@@ -36,6 +36,7 @@ import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Member;
 import dev.stele.client.kind.Pool;
 import dev.stele.client.snapshot.SnapshotSaver;
+import dev.stele.server.core.model.Epochs;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -217,14 +218,16 @@ final class RestoredClusterTest {
     long token = fresh.leases().grant("controllers/new", HOUR).join().lease().token();
     assertThat(List.of(revision, token)).allMatch(number -> number > FLOOR);
     assertThat(lastOldRevision).isLessThan(FLOOR);
-    assertThat(fresh.cluster().status().join().info().epoch()).isOne();
+    assertThat(fresh.cluster().status().join().info().epoch())
+        .isEqualTo(revision >> Epochs.TIMED_BITS);
   }
 
   @Test
   void historyIsReadableAtTheFloorButNotBefore() {
     fresh.facts().put(Keys.desired("prod/app-7"), DesiredState.replicas(70)).join();
-    assertThat(replicas(fresh, "prod/app-7", ReadMode.at(FLOOR))).isEqualTo(7);
-    assertThatThrownBy(() -> replicas(fresh, "prod/app-7", ReadMode.at(FLOOR - 1)))
+    long floor = Epochs.firstRevision(fresh.cluster().status().join().info().epoch());
+    assertThat(replicas(fresh, "prod/app-7", ReadMode.at(floor))).isEqualTo(7);
+    assertThatThrownBy(() -> replicas(fresh, "prod/app-7", ReadMode.at(floor - 1)))
         .hasCauseInstanceOf(CompactedException.class);
     Watch late = fresh.watch(Selector.all()).from(5).start(batch -> {});
     assertThatThrownBy(() -> late.closed().get(20, TimeUnit.SECONDS))

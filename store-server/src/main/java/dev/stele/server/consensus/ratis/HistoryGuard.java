@@ -2,10 +2,13 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Ticker;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -17,83 +20,138 @@ import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet.Field;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a node from mixing two histories that have the same Raft group: after other nodes were
  * wiped or put back to an old disk, or after one file was restored twice. Any thread.
  */
 final class HistoryGuard implements TransportSettings.HistoryCheck {
-  private static final Logger LOG = LoggerFactory.getLogger(HistoryGuard.class);
+  /** A refused peer calls again within this time, unless it was stopped. */
+  static final Duration FOREIGN_FOR = Duration.ofSeconds(60);
 
   /** Carries the cluster id in Ratis's addresses. Ratis and earlier releases ignore the field. */
   private static final int CLUSTER_FIELD = 1000;
 
-  private final Supplier<Optional<String>> clusterId;
+  private static final int EPOCH_FIELD = 1001;
+
+  private final Supplier<Optional<ClusterIdentity>> identity;
   private final Supplier<LogPosition> applied;
   private final LongSupplier term;
   private final long restoredTerm;
+  private final Ticker ticker;
   private volatile Consumer<String> alarm = why -> {};
   private volatile @Nullable String divergence;
-  private volatile ByteString cluster = ByteString.EMPTY;
-  private volatile ByteString reported = ByteString.EMPTY;
+  private volatile Known known;
+  private volatile @Nullable Refusal refusal;
 
   /**
+   * @param cluster empty if it is not known yet
+   * @param epoch 0 or 1 elements, as in a request
+   */
+  private record Known(ByteString cluster, List<Long> epoch) {}
+
+  private record Refusal(String why, long nanos) {}
+
+  /**
+   * @param noted the cluster id that is known before the store has an identity
    * @param term this node's current term
    * @param restoredTerm see {@link RestoredLog#firstTerm}
    */
   HistoryGuard(
-      Supplier<Optional<String>> clusterId,
+      Supplier<Optional<ClusterIdentity>> identity,
+      Optional<String> noted,
       Supplier<LogPosition> applied,
       LongSupplier term,
-      long restoredTerm) {
-    this.clusterId = clusterId;
+      long restoredTerm,
+      Ticker ticker) {
+    this.identity = identity;
+    this.known = new Known(ByteString.copyFromUtf8(noted.orElse("")), List.of());
     this.applied = applied;
     this.term = term;
     this.restoredTerm = restoredTerm;
+    this.ticker = ticker;
   }
 
-  /** Empty until this node has applied the formation of its cluster. */
-  private ByteString cluster() {
-    if (cluster.isEmpty()) {
-      clusterId.get().ifPresent(own -> cluster = ByteString.copyFromUtf8(own));
+  private Known known() {
+    if (known.epoch().isEmpty()) {
+      identity
+          .get()
+          .ifPresent(
+              own ->
+                  known =
+                      new Known(ByteString.copyFromUtf8(own.clusterId()), List.of(own.epoch())));
     }
-    return cluster;
+    return known;
   }
 
   @Override
   public RaftRpcRequestProto stamp(RaftRpcRequestProto addresses) {
-    ByteString own = cluster();
-    if (own.isEmpty()) {
+    Known own = known();
+    if (own.cluster().isEmpty()) {
       return addresses;
     }
-    UnknownFieldSet.Field id = UnknownFieldSet.Field.newBuilder().addLengthDelimited(own).build();
-    return addresses.toBuilder()
-        .setUnknownFields(UnknownFieldSet.newBuilder().addField(CLUSTER_FIELD, id).build())
-        .build();
+    UnknownFieldSet.Builder fields =
+        UnknownFieldSet.newBuilder()
+            .addField(CLUSTER_FIELD, Field.newBuilder().addLengthDelimited(own.cluster()).build());
+    own.epoch()
+        .forEach(
+            epoch -> fields.addField(EPOCH_FIELD, Field.newBuilder().addVarint(epoch).build()));
+    return addresses.toBuilder().setUnknownFields(fields.build()).build();
   }
 
-  /** Either node may be the one with the real data, so neither raises an alarm against itself. */
+  /** Either node may be the one with the real data, so neither calls itself corrupt. */
   private void requireSameCluster(RaftRpcRequestProto addresses) throws IOException {
-    List<ByteString> theirs =
-        addresses.getUnknownFields().getField(CLUSTER_FIELD).getLengthDelimitedList();
-    ByteString own = cluster();
-    if (theirs.isEmpty() || own.isEmpty() || own.equals(theirs.get(0))) {
-      return;
+    UnknownFieldSet fields = addresses.getUnknownFields();
+    List<ByteString> cluster = fields.getField(CLUSTER_FIELD).getLengthDelimitedList();
+    List<Long> epoch = fields.getField(EPOCH_FIELD).getVarintList();
+    Known own = known();
+    if (!cluster.isEmpty() && !own.cluster().isEmpty() && !own.cluster().equals(cluster.get(0))) {
+      throw refuse(
+          addresses,
+          "has the data of cluster "
+              + cluster.get(0).toStringUtf8()
+              + ", but this node has that of cluster "
+              + own.cluster().toStringUtf8());
     }
+    if (!epoch.isEmpty() && !own.epoch().isEmpty() && !own.epoch().get(0).equals(epoch.get(0))) {
+      throw refuse(
+          addresses,
+          "is of another restore: it has epoch "
+              + epoch.get(0)
+              + ", but this node has epoch "
+              + own.epoch().get(0));
+    }
+  }
+
+  @Override
+  public void refusedOtherGroup(String peer) {
+    report(
+        peer,
+        "has another cluster name, or only one of it and this node was restored, or from another file");
+  }
+
+  private IOException refuse(RaftRpcRequestProto addresses, String what) {
+    return new IOException(report(addresses.getRequestorId().toStringUtf8(), what));
+  }
+
+  private String report(String peer, String what) {
     String why =
-        "peer %s has the data of cluster %s, but this node has that of cluster %s. Keep both directories, and see docs/operations/disaster-recovery.md"
-            .formatted(
-                addresses.getRequestorId().toStringUtf8(),
-                theirs.get(0).toStringUtf8(),
-                own.toStringUtf8());
-    if (!reported.equals(theirs.get(0))) {
-      reported = theirs.get(0);
-      LOG.atError().log(why);
-    }
-    throw new IOException(why);
+        "peer "
+            + peer
+            + " "
+            + what
+            + ". Keep both directories, and see docs/operations/disaster-recovery.md";
+    refusal = new Refusal(why, ticker.nanos());
+    return why;
+  }
+
+  /** Why a peer was refused lately. */
+  Optional<String> foreignPeer() {
+    return Optional.ofNullable(refusal)
+        .filter(last -> ticker.nanos() - last.nanos() < FOREIGN_FOR.toNanos())
+        .map(Refusal::why);
   }
 
   void reportTo(Alarms alarms) {
@@ -157,9 +215,9 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
     if (applied.get().term() == RestoredLog.STATE_TERM
         && lastTerm > RestoredLog.STATE_TERM
         && lastTerm < restoredTerm) {
-      throw new IOException(
-          "this node was restored after the last election in the candidate's log, which may be of an earlier restore:"
-              + " start a quorum of nodes that were restored together (docs/operations/disaster-recovery.md)");
+      throw refuse(
+          request.getServerRequest(),
+          "may be of an earlier restore: its log is from before this node was restored. Start a quorum of nodes that were restored together");
     }
   }
 }

@@ -37,14 +37,14 @@ public final class RaftDirectory {
 
   private RaftDirectory() {}
 
-  /** Saves the cluster id, which a store forgets if it crashes before its first flush. */
+  /** Saves the cluster id, which a store lacks until it has flushed its formation. */
   static void noteCluster(Path raft, String clusterId) throws IOException {
     DurableFiles.REAL.replace(
         raft.resolve(CLUSTER_FILE), (clusterId + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
   /** What {@link #noteCluster} saved. */
-  static Optional<String> cluster(Path raft) throws IOException {
+  public static Optional<String> cluster(Path raft) throws IOException {
     Path file = raft.resolve(CLUSTER_FILE);
     return Files.exists(file) ? Optional.of(Files.readString(file).strip()) : Optional.empty();
   }

@@ -21,7 +21,6 @@ import dev.stele.server.consensus.ratis.transport.TransportType;
 import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Checkpoints;
@@ -153,7 +152,7 @@ public final class RatisNode implements EntryLog {
     VoteSync votes = new VoteSync(hooks.disk(), faults);
     this.holds = new CopyHolds(ticker);
     this.denied = new DeniedNodes(store);
-    this.history = historyGuard();
+    this.history = historyGuard(ticker);
     this.stateMachine =
         new StoreStateMachine(
             store, after, ticker, meters, faults, onLeadership, votes, this::division, settings);
@@ -220,13 +219,15 @@ public final class RatisNode implements EntryLog {
         .build();
   }
 
-  private HistoryGuard historyGuard() throws IOException {
+  private HistoryGuard historyGuard(Ticker ticker) throws IOException {
     Optional<String> noted = RaftDirectory.cluster(settings.raftDirectory());
     return new HistoryGuard(
-        () -> store.meta().identity().map(ClusterIdentity::clusterId).or(() -> noted),
+        () -> store.meta().identity(),
+        noted,
         store::applied,
         () -> division().getInfo().getCurrentTerm(),
-        RestoredLog.firstTerm(settings.raftDirectory()));
+        RestoredLog.firstTerm(settings.raftDirectory()),
+        ticker);
   }
 
   /** Raises an alarm there if a leader lacks what this node has committed. */
@@ -408,6 +409,11 @@ public final class RatisNode implements EntryLog {
   /** Describes a damaged entry that was found in the log, until it is purged. Never blocks. */
   public Optional<String> logDamage() throws IOException {
     return TransportType.logDamage(division);
+  }
+
+  /** Describes a peer of another history that was refused lately. Never blocks. */
+  public Optional<String> foreignPeer() {
+    return history.foreignPeer();
   }
 
   /** Purges the log, and notes who leads. One thread calls this a few times a second. */

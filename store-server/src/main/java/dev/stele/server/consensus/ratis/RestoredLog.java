@@ -50,7 +50,8 @@ public final class RestoredLog {
    * @param age of the snapshot. It sets the node's first term, which orders the restores of one
    *     file
    */
-  public static void create(Path raft, String group, LogPosition position, Duration age)
+  public static void create(
+      Path raft, String group, String clusterId, LogPosition position, Duration age)
       throws IOException {
     long term = Math.max(position.term(), age.dividedBy(PER_TERM));
     Files.createDirectories(raft);
@@ -65,6 +66,7 @@ public final class RestoredLog {
     }
     Installed.write(raft, position, Bytes.EMPTY);
     RaftDirectory.note(raft, group);
+    RaftDirectory.noteCluster(raft, clusterId);
     DurableFiles.REAL.replace(
         raft.resolve(TERM_FILE), (term + "\n").getBytes(StandardCharsets.US_ASCII));
   }

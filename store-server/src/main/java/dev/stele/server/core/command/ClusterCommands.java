@@ -40,7 +40,7 @@ public final class ClusterCommands {
   /**
    * Sets a new cluster's identity, feature level, initial policies and authorization mode. A leader
    * that finds no identity proposes this. The first such command wins, and later ones change
-   * nothing.
+   * nothing. A restored store takes only the identity, and skips to that epoch's first revision.
    *
    * @param featureLevel at least 1
    * @param kinds valid policies by kind; unmodifiable
@@ -68,6 +68,9 @@ public final class ClusterCommands {
       Optional<ClusterIdentity> standing = view.meta().identity();
       if (standing.isPresent()) {
         return Decision.unchanged(new Formed(standing.get()), view.meta());
+      }
+      if (view.meta().awaitsEpoch()) {
+        return Decision.unchanged(new Formed(identity), view.meta().begun(identity));
       }
       OverlayView formed = new OverlayView(view);
       formed.setMeta(view.meta().withFeatureLevel(featureLevel));

@@ -95,5 +95,8 @@ public final class FeatureLevels {
   /** Admins can open sessions and change permissions in a store that is full. */
   public static final int ADMIN_RESERVE = 6;
 
+  /** A restored store has no identity until its first leader chooses one of {@link Epochs}. */
+  public static final int TIMED_EPOCHS = 6;
+
   private FeatureLevels() {}
 }

@@ -9,7 +9,7 @@ import java.util.Optional;
  * same log index.
  *
  * @param identity empty until the cluster is formed
- * @param featureLevel the rules that the store follows; 0 until the cluster is formed
+ * @param featureLevel the rules that the store follows; 0 until a new cluster is formed
  * @param revision of the last change; 0 before the first
  * @param floor the compaction revision: the oldest one that can be read; 0 until history is
  *     compacted
@@ -81,6 +81,21 @@ public record StoreMeta(
         authRevision,
         etcdCompacted,
         tenants);
+  }
+
+  /** Whether this is a restored state whose first leader has yet to choose its epoch. */
+  public boolean awaitsEpoch() {
+    return identity.isEmpty() && featureLevel >= FeatureLevels.TIMED_EPOCHS;
+  }
+
+  /**
+   * A store that {@link #awaitsEpoch}, after it has skipped to the first revision of that epoch.
+   */
+  public StoreMeta begun(ClusterIdentity chosen) {
+    long first = Math.max(revision, Epochs.firstRevision(chosen.epoch()));
+    return formed(chosen, featureLevel)
+        .changed(first, usage, kindsRevision, contentHash)
+        .withFloor(first);
   }
 
   /** Whether the store supports callers and permissions. */

@@ -4,11 +4,13 @@ package dev.stele.server.consensus.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
@@ -19,14 +21,25 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 final class HistoryGuardTest {
   private final Alarms alarms = new Alarms(Alarms.Listener.NONE);
+  private final AtomicLong nanos = new AtomicLong();
 
   private HistoryGuard guard(LogPosition applied, long restoredTerm) {
     return guard("a", applied, restoredTerm);
   }
 
   private HistoryGuard guard(String cluster, LogPosition applied, long restoredTerm) {
+    return guard(new ClusterIdentity(cluster, 0), applied, restoredTerm);
+  }
+
+  private HistoryGuard guard(ClusterIdentity own, LogPosition applied, long restoredTerm) {
     HistoryGuard guard =
-        new HistoryGuard(() -> Optional.of(cluster), () -> applied, () -> 6, restoredTerm);
+        new HistoryGuard(
+            () -> Optional.of(own),
+            Optional.empty(),
+            () -> applied,
+            () -> 6,
+            restoredTerm,
+            nanos::get);
     guard.reportTo(alarms);
     return guard;
   }
@@ -77,6 +90,23 @@ final class HistoryGuardTest {
     assertThatThrownBy(() -> other.check(append)).hasMessageContaining("data of cluster b");
     assertThatThrownBy(() -> other.check(vote(6).toBuilder().setServerRequest(sent).build()))
         .hasMessageContaining("data of cluster b");
+  }
+
+  @Test
+  void reportsAPeerOfAnotherRestoreUntilItStopsCalling() {
+    LogPosition applied = new LogPosition(6, 100);
+    RaftRpcRequestProto sent =
+        guard(new ClusterIdentity("a", 7), applied, 0)
+            .stamp(RaftRpcRequestProto.getDefaultInstance());
+    HistoryGuard guard = guard(new ClusterIdentity("a", 8), applied, 0);
+    assertThat(guard.foreignPeer()).isEmpty();
+
+    assertThatThrownBy(
+            () -> guard.check(append(6, 6, 100).toBuilder().setServerRequest(sent).build()))
+        .hasMessageContaining("it has epoch 7");
+    assertThat(guard.foreignPeer()).isPresent();
+    nanos.addAndGet(HistoryGuard.FOREIGN_FOR.toNanos());
+    assertThat(guard.foreignPeer()).isEmpty();
   }
 
   private static RequestVoteRequestProto vote(long lastTerm) {

@@ -169,7 +169,10 @@ record Handshake(PeerIdentity identity, String group) {
           ByteString nonce = readNonce(in);
           byte[] proof = in.readNBytes(Mac.getInstance(ALGORITHM).getMacLength());
           if (!theirGroup.equals(group)) {
-            throw new IOException("the peer belongs to another cluster");
+            Parties parties = new Parties(caller, called, nonce, ownNonce);
+            throw new Handshake(identity, theirGroup).matches(Part.CALLER, parties, proof)
+                ? new OtherGroupException(caller)
+                : new IOException(OtherGroupException.MESSAGE);
           }
           if (!called.equals(identity.memberId())) {
             throw new IOException("the peer meant to connect to node " + called);
@@ -212,6 +215,19 @@ record Handshake(PeerIdentity identity, String group) {
   private static void checkVersion(int version) throws IOException {
     if (version != VERSION) {
       throw new IOException("unsupported protocol version " + version + "; expected " + VERSION);
+    }
+  }
+
+  /** The caller knows the cluster secret, but is of another Raft group. */
+  private static final class OtherGroupException extends IOException {
+    private static final long serialVersionUID = 1;
+    static final String MESSAGE = "the peer belongs to another cluster";
+
+    private final String peer;
+
+    OtherGroupException(String peer) {
+      super(MESSAGE);
+      this.peer = peer;
     }
   }
 
@@ -521,6 +537,9 @@ record Handshake(PeerIdentity identity, String group) {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable why) {
+      if (why instanceof OtherGroupException other) {
+        settings.history().refusedOtherGroup(other.peer);
+      }
       LOG.atDebug()
           .addKeyValue("node", settings.selfId())
           .addKeyValue("from", context.channel().remoteAddress())

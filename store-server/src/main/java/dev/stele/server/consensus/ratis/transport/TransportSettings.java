@@ -102,6 +102,9 @@ public record TransportSettings(
     default void check(AppendEntriesRequestProto request) throws IOException {}
 
     default void check(RequestVoteRequestProto request) throws IOException {}
+
+    /** A peer that knows the cluster secret was refused, because it is of another Raft group. */
+    default void refusedOtherGroup(String peer) {}
   }
 
   /**
