@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.jepsen.cluster.Launcher;
 import dev.stele.jepsen.cluster.Launcher.Finished;
 import dev.stele.jepsen.cluster.Launcher.Running;
+import dev.stele.jepsen.cluster.ReleaseBuilds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
@@ -51,9 +52,6 @@ final class RollingUpgradeIT {
   private static final Duration SECURED_LOAD = Duration.ofSeconds(140);
 
   private static final Duration PATIENCE = Duration.ofMinutes(2);
-
-  /** Of a release whose libraries may have to be downloaded. */
-  private static final Duration BUILD = Duration.ofMinutes(10);
 
   /** An election: 1.3 s on a machine that is the cluster's own. {@code -Dstall.millis=1300}. */
   private static final int LONGEST_STALL_MILLIS = Integer.getInteger("stall.millis", 4_000);
@@ -213,7 +211,7 @@ final class RollingUpgradeIT {
         "-C",
         home.toString()
       };
-      assertThat(run(unpack)).isZero();
+      assertThat(ReleaseBuilds.run(unpack)).isZero();
       Launcher installed = new Launcher(home.resolve("bin/stele")).with(ENVIRONMENT);
       // Like the package's installation, and not while a node is down.
       assertThat(installed.run(PATIENCE, "--archive-classes").exitCode()).isZero();
@@ -223,36 +221,7 @@ final class RollingUpgradeIT {
 
   /** The launcher of that commit, which has built it. */
   private Launcher built(String commit) {
-    Path archive = builds.resolve(commit + ".tar");
-    assumeTrue(
-        run("git", "archive", "--output=" + archive, commit) == 0,
-        () -> commit + " is not in this clone's history: git fetch --unshallow brings it");
-    Path source = builds.resolve(commit);
-    if (source.toFile().mkdir()) {
-      assertThat(run("tar", "-xf", archive.toString(), "-C", source.toString())).isZero();
-    }
-    Launcher released = new Launcher(source.resolve("stele"));
-    // The load needs the benchmarks, which a launcher may build only on demand.
-    Finished help = released.with(Map.of("STELE_NO_BUILD", "")).run(BUILD, "bench", "--help");
-    assertThat(help.exitCode()).as(help.toString()).isZero();
-    return released.with(ENVIRONMENT);
-  }
-
-  /** Runs a command at the project's root, and gives its exit code; -1 where it can't be run. */
-  private static int run(String... command) {
-    try {
-      return new ProcessBuilder(command)
-          .directory(Path.of("..").toFile())
-          .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-          .redirectError(ProcessBuilder.Redirect.DISCARD)
-          .start()
-          .waitFor();
-    } catch (IOException absent) {
-      return -1;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IllegalStateException(e);
-    }
+    return ReleaseBuilds.of(commit, builds).with(ENVIRONMENT);
   }
 
   /**

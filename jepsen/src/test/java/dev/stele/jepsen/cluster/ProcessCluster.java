@@ -36,6 +36,8 @@ public final class ProcessCluster implements AutoCloseable {
   private List<Node> nodes = List.of();
   private boolean etcd;
   private boolean oneNode;
+  private boolean hasRelay;
+  private String relay = "";
 
   /**
    * Nothing runs yet.
@@ -54,6 +56,17 @@ public final class ProcessCluster implements AutoCloseable {
   public ProcessCluster withOneNode() {
     oneNode = true;
     return this;
+  }
+
+  /** Also starts a relay. */
+  public ProcessCluster withRelay() {
+    hasRelay = true;
+    return this;
+  }
+
+  /** The address of the relay. */
+  public String relay() {
+    return relay;
   }
 
   /** Also opens the etcd listeners, from the first start on. */
@@ -77,6 +90,9 @@ public final class ProcessCluster implements AutoCloseable {
     if (oneNode) {
       command.addAll(List.of("--nodes", "1"));
     }
+    if (hasRelay) {
+      command.addAll(List.of("--relays", "1"));
+    }
     if (etcd) {
       command.add("--etcd");
     }
@@ -90,6 +106,7 @@ public final class ProcessCluster implements AutoCloseable {
           new Node(node.get("id").asText(), node.get("pid").asLong(), node.get("client").asText()));
     }
     nodes = List.copyOf(running);
+    relay = started.json().at("/relays/0/client").asText();
   }
 
   /**
@@ -171,13 +188,33 @@ public final class ProcessCluster implements AutoCloseable {
   /** Kills a node and deletes its data, as if its disk were lost. */
   public void lose(Node node) {
     kill(node);
-    try (Stream<Path> files = Files.walk(data.resolve(node.id()).resolve("data"))) {
+    try (Stream<Path> files = Files.walk(directory(node))) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(file);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** A node's data directory. */
+  public Path directory(Node node) {
+    return data.resolve(node.id()).resolve("data");
+  }
+
+  /** Loses all nodes, restores each from {@code snapshot} as the manual says, and starts them. */
+  public void restore(Path snapshot) {
+    nodes.forEach(this::lose);
+    for (Node node : nodes) {
+      String config = configuration(node).toString();
+      Finished restored =
+          launcher.run(
+              START_TIMEOUT, "snapshot", "restore", snapshot.toString(), "--config", config);
+      if (restored.exitCode() != 0) {
+        throw new IllegalStateException("snapshot restore: " + restored.errors());
+      }
+    }
+    start();
   }
 
   /** A node's configuration file. */
