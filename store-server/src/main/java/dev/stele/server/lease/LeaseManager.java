@@ -400,7 +400,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     @Override
     public void lost(LeaseRef lease, Loss loss) {
       lost.get(loss).increment();
-      LOG.atInfo()
+      // A busy lock is released thousands of times per second.
+      (loss == Loss.RELEASED ? LOG.atDebug() : LOG.atInfo())
           .addKeyValue("lease", lease.name())
           .addKeyValue("token", lease.token())
           .addKeyValue("reason", loss.name().toLowerCase(Locale.ROOT))
