@@ -142,6 +142,12 @@ public final class BenchShapesCommand extends CliCommand {
             etcd.start(data.resolve("etcd"), ports.next(), Testbed.VOTERS, Security.OPTIONAL_TLS)) {
       stele.describe().warnings().forEach(this::note);
       new ShapesRun(checks, duration, this::note).run(control, tested, warmup, findings);
+    } catch (IOException failure) {
+      throw CliException.notStarted(
+          "the run stopped early, and the servers' logs are in "
+              + data
+              + ": "
+              + failure.getMessage());
     }
     Folders.delete(data);
   }

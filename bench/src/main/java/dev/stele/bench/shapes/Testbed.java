@@ -57,8 +57,10 @@ final class Testbed implements AutoCloseable {
       all.add(protocol(new Route(client, cluster.leader(), Transport.PLAINTEXT, 1)));
     }
     Dataset data = new Dataset(store, 1);
-    data.fill(new Setup(runner, Duration.ofMinutes(5)), all);
-    settle(cluster.pids(), QUIET_CORES, Duration.ofSeconds(10));
+    data.fill(new Setup(runner, Duration.ofMinutes(15)), all);
+    // Stele reclaims compacted keys after its response, at a pace that leaves most of a core idle.
+    settle(
+        cluster.pids(), QUIET_CORES, Duration.ofSeconds(store.full() == Store.DELETED ? 60 : 10));
     return data;
   }
 
