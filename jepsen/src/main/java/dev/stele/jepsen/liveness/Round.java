@@ -48,6 +48,8 @@ final class Round {
   /** About how long a change takes on this round's links. */
   private final int changeMillis;
 
+  private boolean hasBurst;
+
   Round(
       Nodes nodes,
       StoreClient client,
@@ -96,6 +98,7 @@ final class Round {
     }
     if (burst && nodes.isQuorum(nodes.reachable())) {
       writeBurst();
+      hasBurst = true;
     }
     List<Change> changes = changes();
     Change faulted = oneIn(3) ? pick(changes) : null;
@@ -177,7 +180,13 @@ final class Round {
     }
     history.accept("from now on, only " + kept + " work");
     for (Node node : nodes.where(node -> !kept.contains(node))) {
-      impair(node);
+      // Damage matters only while a node lacks old entries, which chance alone would rarely
+      // arrange.
+      if (hasBurst && outages.contains(Outage.DAMAGED_LOG) && !oneIn(3)) {
+        nodes.impair(node, Outage.DAMAGED_LOG);
+      } else {
+        impair(node);
+      }
     }
     for (Node node : kept) {
       nodes.recover(node);
