@@ -41,7 +41,7 @@ public final class LeaderCall<R> implements Runnable {
 
   /** Whether the call may be retried when the outcome of an earlier attempt is unknown. */
   public enum Repeat {
-    /** No. The leader's response is final, and a lost response is an unknown outcome. */
+    /** No. The leader's decision is final, and a lost response is an unknown outcome. */
     NEVER,
     /** Yes, because it changes nothing. */
     READ,
@@ -130,18 +130,28 @@ public final class LeaderCall<R> implements Runnable {
 
   private void leaderAnswered(CallResult<R> answer) {
     call.stages().enter(Stage.REPLY);
-    if (repeat == Repeat.NEVER) {
+    if (answer instanceof CallResult.PassedFailure<R> refused
+        && refused.isNotLeader()
+        && mayResend()) {
+      findLeaderAgain("the call was forwarded to a node that is no longer the leader");
+    } else if (repeat == Repeat.NEVER) {
       outcome.complete(answer);
     } else if (answer instanceof CallResult.Failed<R> lost) {
       unknownAttempt = repeat == Repeat.IDEMPOTENT ? lost.failure().message() : "";
       findLeaderAgain(lost.failure().message());
-    } else if (answer instanceof CallResult.PassedFailure<R> refused && refused.isNotLeader()) {
-      findLeaderAgain("the call was forwarded to a node that is no longer the leader");
     } else if (answer instanceof CallResult.PassedFailure<R> refused && !unknownAttempt.isEmpty()) {
       outcome.complete(new CallResult.Failed<>(unknown(refused.message())));
     } else {
       outcome.complete(answer);
     }
+  }
+
+  /**
+   * NOT_LEADER changed nothing. But only the caller of a write that waited knows its remaining
+   * wait.
+   */
+  private boolean mayResend() {
+    return repeat != Repeat.NEVER || !call.waitsAtLeader();
   }
 
   /**

@@ -145,6 +145,21 @@ final class ForwardTest {
   }
 
   @Test
+  void isForwardedAgainAfterALeadershipTransferRejectedIt() {
+    AtomicInteger proposals = new AtomicInteger();
+    var log = leader.log;
+    leader.log =
+        (command, deadline) -> {
+          proposals.incrementAndGet();
+          leader.log = log;
+          return CompletableFuture.completedFuture(
+              new Proposal.NotProposed(Reason.NOT_LEADER, "is stepping down", Duration.ZERO));
+        };
+    assertThat(follower.facts().put(put("desired/a").build()).getRevision()).isEqualTo(1);
+    assertThat(proposals).hasValue(1);
+  }
+
+  @Test
   void withoutLeaderFailsDefinitelyWithinDeadline() {
     follower.standing = TestNode.following(Optional.empty());
     CompletableFuture<Refused> refused =
