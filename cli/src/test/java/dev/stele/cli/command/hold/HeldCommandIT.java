@@ -2,14 +2,17 @@
 package dev.stele.cli.command.hold;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stele.server.testing.LocalCluster;
 import java.io.BufferedReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -70,6 +73,47 @@ final class HeldCommandIT {
         holder.destroyForcibly();
       }
       assertThat(directory.resolve("out")).hasContent("3\n7\n8\n9\n10");
+    }
+  }
+
+  /** In a PID namespace, as in a container. The job sees whether its orphan was reaped. */
+  @Tag("long")
+  @Test
+  void asProcessOneItReapsOrphansAndPassesSignalsOn() throws Exception {
+    List<String> unshare = List.of("unshare", "-Urpf", "--mount-proc", "--kill-child");
+    assumeTrue(
+        new ProcessBuilder("sh", "-c", String.join(" ", unshare) + " true").start().waitFor() == 0,
+        "needs unshare and user namespaces");
+    String job =
+        """
+        trap 'echo INT; exit 7' INT
+        read -r typed
+        orphan=$(sleep 0.1 >/dev/null & echo $!)
+        while [[ -e /proc/$orphan ]] && ((SECONDS < 30)); do sleep 0.05; done
+        [[ -e /proc/$orphan ]] || echo "$typed reaped"
+        kill -s INT 1
+        while ((SECONDS < 60)); do sleep 0.05 & wait; done
+        """;
+    try (LocalCluster cluster = LocalCluster.start(1)) {
+      List<String> line = new ArrayList<>(unshare);
+      line.addAll(
+          List.of("env", "--default-signal", Path.of("..", "stele").toAbsolutePath().toString()));
+      line.addAll(
+          List.of(
+              "lease", "hold", "job", "--ttl", "60s", "--timeout", "30s", "--", "bash", "-c", job));
+      ProcessBuilder builder =
+          new ProcessBuilder(line).redirectError(directory.resolve("errors").toFile());
+      builder.environment().put("STELE_ENDPOINTS", cluster.endpoints().get(0));
+      builder.environment().put("STELE_NO_BUILD", "1");
+      Process holder = builder.start();
+      try (BufferedReader said = holder.inputReader(StandardCharsets.UTF_8)) {
+        holder.getOutputStream().write("typed\n".getBytes(StandardCharsets.UTF_8));
+        holder.getOutputStream().flush();
+        assertThat(said.lines().toList()).containsExactly("typed reaped", "INT");
+        assertThat(holder.waitFor()).isEqualTo(7);
+      } finally {
+        holder.destroyForcibly();
+      }
     }
   }
 
