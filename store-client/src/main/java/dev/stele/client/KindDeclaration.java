@@ -6,6 +6,7 @@ import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.KindPolicy.LeaseLoss;
 import java.util.concurrent.CompletableFuture;
 
 /** Creates a kind unless it exists; see {@link Facts#declare}. */
@@ -29,7 +30,7 @@ final class KindDeclaration {
       Facts facts, String kind, KindPolicy declared) {
     return facts
         .put(Keys.kind(kind), declared, Expect.absent())
-        .thenApply(Fact::body)
+        .thenApply(created -> explicit(kind, declared))
         .exceptionallyCompose(
             failure ->
                 ApplicationCode.unwrap(failure) instanceof AlreadyExistsException
@@ -48,7 +49,7 @@ final class KindDeclaration {
               + declared.bodyType()
               + "; choose another name");
     }
-    if (!stored.equals(declared)) {
+    if (!explicit(kind, stored).equals(explicit(kind, declared))) {
       LOG.atWarn()
           .log(
               "the kind "
@@ -58,6 +59,11 @@ final class KindDeclaration {
                   + kind
                   + "`");
     }
-    return stored;
+    return explicit(kind, stored);
+  }
+
+  /** The server fills in this default. */
+  private static KindPolicy explicit(String kind, KindPolicy policy) {
+    return policy.withOnLeaseLoss(policy.onLeaseLoss().orElse(LeaseLoss.standard(kind)));
   }
 }

@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Test;
 /** Declaring a kind creates it, and never changes it. */
 final class KindDeclarationTest {
   private static final FactKind<String> MACHINE = Kinds.json("machine");
-  private static final KindPolicy SMALL = KindPolicy.json().withMaxFacts(10);
+  private static final KindPolicy SMALL =
+      KindPolicy.json().withMaxFacts(10).withOnLeaseLoss(KindPolicy.LeaseLoss.DELETE);
 
   @AutoClose private final ModelNode model = new ModelNode();
   private final Facts facts = model.client().facts();
