@@ -302,6 +302,59 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>build-version</id>
+            <phase>none</phase>
+          </execution>
+          <execution>
+            <!-- The descriptor names relocated classes, which exist only after shading. -->
+            <id>module-info</id>
+            <phase>package</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <property name="shaded" location="${project.build.directory}/${project.build.finalName}.jar"/>
+                <property name="descriptor" location="${project.build.directory}/module"/>
+                <exec executable="${java.home}/bin/javac" failonerror="true">
+                  <arg line="-J-XX:TieredStopAtLevel=1 -nowarn --release ${maven.compiler.release} -d"/>
+                  <arg file="${descriptor}"/>
+                  <arg value="--patch-module"/>
+                  <arg value="dev.stele.client=${shaded}"/>
+                  <arg value="--module-path"/>
+                  <arg path="${dev.stele:stele-snapshot:jar}:${dev.stele:stele-tls:jar}:${com.github.luben:zstd-jni:jar}:${io.grpc:grpc-api:jar}:${io.micrometer:micrometer-commons:jar}:${io.micrometer:micrometer-core:jar}:${io.micrometer:micrometer-observation:jar}:${org.jspecify:jspecify:jar}:${org.slf4j:slf4j-api:jar}"/>
+                  <arg file="src/main/module/module-info.java"/>
+                </exec>
+                <exec executable="${java.home}/bin/jar" failonerror="true">
+                  <arg line="-J-XX:TieredStopAtLevel=1 --update --date ${project.build.outputTimestamp} --file"/>
+                  <arg file="${shaded}"/>
+                  <arg value="-C"/>
+                  <arg file="${descriptor}"/>
+                  <arg value="module-info.class"/>
+                </exec>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
+    <pluginManagement>
+      <plugins>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-javadoc-plugin</artifactId>
+          <configuration>
+            <excludePackageNames>dev.stele.client.internal:dev.stele.client.internal.*</excludePackageNames>
+            <!-- The sources are not a module: only the shaded jar is. -->
+            <legacyMode>true</legacyMode>
+          </configuration>
+        </plugin>
+      </plugins>
+    </pluginManagement>
   </build>
 </project>

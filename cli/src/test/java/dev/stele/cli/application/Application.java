@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.application;
 
+import com.google.protobuf.StringValue;
+import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.MemberHandle;
 import dev.stele.client.Registration;
@@ -10,6 +12,9 @@ import dev.stele.client.Watch;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.Endpoint;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.Kinds;
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.NameResolver.ConfigOrError;
@@ -55,12 +60,31 @@ public final class Application implements Consumer<String> {
           .put(Keys.desired("a"), DesiredState.replicas(3))
           .join();
       check("desired/a", wait(seen));
+      store(
+          store,
+          Kinds.json("machine", Machine.class),
+          KindPolicy.json().withJsonSchema("{ \"required\": [\"zone\"] }\n"),
+          new Machine("eu", 8));
+      store(
+          store,
+          Kinds.protobuf("message", StringValue.getDefaultInstance()),
+          KindPolicy.bytes(),
+          StringValue.of("text"));
       check(
           List.of(
               new EquivalentAddressGroup(
                   new InetSocketAddress(InetAddress.getLoopbackAddress(), 9))),
           wait(resolve("stele:///" + endpoints + "/web")));
     }
+  }
+
+  record Machine(String zone, int cpus) {}
+
+  private static <T> void store(StoreClient store, FactKind<T> kind, KindPolicy policy, T body) {
+    KindPolicy created = wait(store.facts().declare(kind, policy));
+    check(created, wait(store.facts().declare(kind, policy)));
+    check(body, wait(store.facts().put(FactKey.of(kind, "a"), body)).body());
+    check(body, wait(store.facts().get(FactKey.of(kind, "a"))).fact().orElseThrow().body());
   }
 
   /** As a channel of this gRPC finds out where a target is. */

@@ -3,6 +3,9 @@ package dev.stele.cli.application;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.luben.zstd.Zstd;
 import com.google.common.base.Preconditions;
 import dev.stele.server.testing.LocalCluster;
@@ -115,6 +118,10 @@ final class OlderLibrariesIT {
             SnapshotReader.class,
             TlsFiles.class,
             Zstd.class,
+            // For its own types.
+            ObjectMapper.class,
+            JsonParser.class,
+            JsonProperty.class,
             // What the older gRPC asks for.
             Preconditions.class)
         .map(type -> type.getProtectionDomain().getCodeSource().getLocation())
