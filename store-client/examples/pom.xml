@@ -28,6 +28,11 @@
       <artifactId>stele-client</artifactId>
       <classifier>plain</classifier>
     </dependency>
+    <!-- For Kinds.json with a class. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+    </dependency>
 
     <!-- Your project needs only stele-testing. It contains the server once it is packaged, which `mvn test` does not do. -->
     <dependency>

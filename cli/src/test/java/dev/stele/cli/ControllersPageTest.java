@@ -10,7 +10,6 @@ import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.kind.DesiredState;
-import dev.stele.client.kind.KindPolicy;
 import dev.stele.server.testing.LocalCluster;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -37,11 +36,11 @@ final class ControllersPageTest {
     try (LocalCluster cluster = LocalCluster.start(1);
         StoreClient store = PatientClient.connect(cluster);
         URLClassLoader loader = code.compile("WebController", program)) {
-      Calls.await(store.facts().put(Keys.kind("running"), KindPolicy.json()));
       Map<String, Long> machines = new ConcurrentHashMap<>();
       try (Controller controller = start(loader, store, machines)) {
         Calls.await(store.facts().put(Keys.desired("prod/web"), DesiredState.replicas(3)));
         await().until(() -> Long.valueOf(3).equals(machines.get("prod/web")));
+        assertThat(running(store).orElseThrow().body()).isEqualTo("{\"replicas\":3}");
         Calls.await(store.facts().delete(Keys.desired("prod/web")));
         await().until(() -> running(store).isEmpty() && machines.get("prod/web") == 0);
         assertThat(controller.status().failing()).isEmpty();

@@ -109,7 +109,7 @@ public final class ChainCoordinator implements AutoCloseable {
     List<String> watchers = well.stream().map(prefix::concat).toList();
     AppliedReport report = ask(pass.fact().get().modRevision(), watchers);
     if (report.outcome() == AppliedReport.Outcome.INCOMPLETE) {
-      return Next.in(patience);
+      return Next.after(patience);
     }
     Set<String> ready =
         report.watchers().stream()
@@ -119,7 +119,7 @@ public final class ChainCoordinator implements AutoCloseable {
             .collect(Collectors.toSet());
     List<String> able = chain.nodes().stream().filter(ready::contains).toList();
     if (able.isEmpty()) {
-      return Next.in(patience);
+      return Next.after(patience);
     }
     if (able.size() < chain.nodes().size()) {
       return order(pass, chain, able);
@@ -132,7 +132,7 @@ public final class ChainCoordinator implements AutoCloseable {
       return order(pass, chain, longer);
     }
     // A healthy node can become ready without any fact changing.
-    return ready.size() < well.size() ? Next.in(patience) : Next.done();
+    return ready.size() < well.size() ? Next.after(patience) : Next.done();
   }
 
   /** Waits for all that don't refuse. The report may lack those that do. */

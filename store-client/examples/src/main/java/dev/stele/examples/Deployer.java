@@ -12,6 +12,8 @@ import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.kind.ConfigDocument;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Member;
 import dev.stele.client.kind.Member.Health;
@@ -41,11 +43,19 @@ import java.util.function.Function;
  *   <li><b>Users</b> are routed to one cluster, {@code config/traffic/web}. If it becomes
  *       unhealthy, the deployer fails over to the next healthy one. Load balancers read the fact
  *       with a {@link LiveConfig}, and keep the last value during an outage of the store.
+ *   <li><b>The last failover</b> is recorded for operators in {@code shift/traffic/web}, as a
+ *       {@link Shift}: a type of this program.
  *   <li><b>A paused deployer</b> cannot route users back to a failed cluster: its write is fenced,
  *       because another deployer holds the lease.
  * </ul>
  */
 public final class Deployer implements AutoCloseable {
+  /** A move of users from one cluster to another. {@code from} is empty for the first one. */
+  public record Shift(String from, String to) {}
+
+  /** Stored as JSON. */
+  public static final FactKind<Shift> SHIFT = Kinds.json("shift", Shift.class);
+
   private static final String CLUSTERS = "clusters/";
 
   private final StoreClient store;
@@ -54,7 +64,8 @@ public final class Deployer implements AutoCloseable {
   private final Controller traffic;
 
   /** Starts managing an application. */
-  public Deployer(StoreClient store, String application) {
+  public Deployer(StoreClient store, String application) throws InterruptedException {
+    Calls.await(store.facts().declare(SHIFT, KindPolicy.json().withMaxFacts(1_000)));
     this.store = store;
     this.application = application;
     rollouts = store.rollouts().start("deploy/" + application + "/", this::check);
@@ -62,6 +73,7 @@ public final class Deployer implements AutoCloseable {
         store
             .controller("traffic-" + application)
             .of(Kinds.CONFIG, "traffic/" + application)
+            .owns(SHIFT, "traffic/" + application)
             .wakes(Kinds.MEMBER, CLUSTERS, cluster -> Set.of("traffic/" + application))
             .start(this::sendUsers);
   }
@@ -125,6 +137,7 @@ public final class Deployer implements AutoCloseable {
     if (well.isEmpty()) {
       return Next.stuck("no cluster is healthy");
     }
+    pass.put(FactKey.of(SHIFT, pass.key().name()), new Shift(now, well.get(0)));
     pass.put(pass.key(), ConfigDocument.text("text/plain", well.get(0)));
     return Next.done();
   }

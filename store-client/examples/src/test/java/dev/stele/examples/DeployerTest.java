@@ -6,12 +6,14 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Calls;
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.Member.Health;
 import dev.stele.client.kind.Rollout;
 import dev.stele.client.kind.Rollout.Phase;
 import dev.stele.examples.Deployer.Agent;
+import dev.stele.examples.Deployer.Shift;
 import dev.stele.server.testing.StoreExtension;
 import java.time.Duration;
 import java.util.List;
@@ -61,6 +63,9 @@ final class DeployerTest {
       await().atMost(PATIENCE).until(() -> eu.runs().equals("good"));
       assertThat(us.runs()).isEqualTo("good");
       await().atMost(PATIENCE).until(() -> users(store).equals("us"));
+      FactKey<Shift> shift = FactKey.of(Deployer.SHIFT, "traffic/web");
+      assertThat(Calls.await(store.facts().get(shift)).fact().orElseThrow().body())
+          .isEqualTo(new Shift("eu", "us"));
     }
   }
 }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.examples;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Calls;
-import dev.stele.client.Keys;
 import dev.stele.client.RetryBudget;
 import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
+import dev.stele.client.auth.RoleGrant;
 import dev.stele.examples.RegionScheduler.Worker;
 import dev.stele.server.testing.StoreExtension;
 import dev.stele.tls.CertificateName;
@@ -38,9 +37,8 @@ final class RateLimitedSchedulerTest {
     AtomicInteger assigned = new AtomicInteger();
     try (StoreClient admin = client("root").build();
         StoreClient limited = client("scheduler").retryBudget(RetryBudget.none()).build()) {
-      String grant =
-          "name " + CertificateName.client("stele", "scheduler").uri() + "\nlimit writes 1";
-      Calls.await(admin.facts().put(Keys.raw("stele-auth/grant/slow"), grant.getBytes(UTF_8)));
+      RoleGrant grant = RoleGrant.to(CertificateName.client("stele", "scheduler").uri());
+      Calls.await(admin.facts().put(RoleGrant.key("slow"), grant.withMaxWritesPerSecond(1)));
       RegionScheduler.addMachines(admin, "eu", machines);
       try (Worker worker = new Worker(admin, "eu", "w1", 8, mine -> assigned.set(mine.size()));
           RegionScheduler scheduler = new RegionScheduler(limited, "eu", cache)) {
