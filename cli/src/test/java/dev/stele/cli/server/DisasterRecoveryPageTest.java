@@ -19,10 +19,12 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotReader;
+import dev.stele.snapshot.place.DirectoryPlace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -67,12 +69,16 @@ final class DisasterRecoveryPageTest {
       assertThat(rescued()).doesNotContain("app/late");
       section("One node");
       List<String> atNode = rescued();
+      Instant publishing = Instant.now();
       assertThat(
               run(
                   "stele snapshot publish /backups/stele --once --endpoints relay.example.org:7400"))
           .contains("Its age is at most");
       assertThat(section("A relay")).contains("Its age is at most");
       assertThat(keys()).contains("app/late").isEqualTo(atNode);
+      assertThat(new DirectoryPlace(folder.resolve("backups")).latest().orElseThrow().takenAt())
+          .as("the time of the relay's data, not of its publication")
+          .isBefore(publishing);
 
       for (String command : commands("Restore")) {
         if (command.startsWith("stele hash")) {

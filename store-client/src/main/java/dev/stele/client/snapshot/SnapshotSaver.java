@@ -23,6 +23,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -165,7 +166,17 @@ public final class SnapshotSaver {
   }
 
   /** The first page, which fixes the revision. */
-  private record Start(Page<byte[]> first, boolean isConfirmed) {}
+  private record Start(Instant asked, Page<byte[]> first, boolean isConfirmed) {
+    Optional<Duration> age() {
+      return isConfirmed ? Optional.empty() : Optional.of(first.info().leaderContactAge());
+    }
+
+    /** Listings and replicas take this for the time of the data. An unknown age gives 1970. */
+    Instant takenAt() {
+      Instant current = asked.minus(age().orElse(Duration.ZERO));
+      return current.isBefore(Instant.EPOCH) ? Instant.EPOCH : current;
+    }
+  }
 
   private Start start() {
     try {
@@ -181,6 +192,7 @@ public final class SnapshotSaver {
 
   private Start start(ReadMode how) {
     return new Start(
+        wallClock.get(),
         await(page(parts().get(0), ListOptions.defaults().mode(how))),
         how.equals(ReadMode.linearizable()));
   }
@@ -200,7 +212,7 @@ public final class SnapshotSaver {
     // revision.
     ClusterStatus status = await(store.cluster().localStatus());
     boolean withPermissions = kinds.isEmpty() && status.permissions();
-    SnapshotHeader header = header(first, status.featureLevel(), withPermissions);
+    SnapshotHeader header = header(start, status.featureLevel(), withPermissions);
     try (SnapshotWriter writer = new SnapshotWriter(out, header)) {
       Copy copy = new Copy(writer, first.revision(), withPermissions);
       copy.write(parts.get(0), first);
@@ -208,10 +220,7 @@ public final class SnapshotSaver {
         copy.write(part);
       }
       copy.finish();
-      return new Saved(
-          header,
-          writer.finish(),
-          start.isConfirmed() ? Optional.empty() : Optional.of(first.info().leaderContactAge()));
+      return new Saved(header, writer.finish(), start.age());
     }
   }
 
@@ -221,7 +230,8 @@ public final class SnapshotSaver {
         : kinds.stream().map(kind -> Selector.prefix(kind + "/")).toList();
   }
 
-  private SnapshotHeader header(Page<byte[]> first, int featureLevel, boolean withPermissions) {
+  private SnapshotHeader header(Start start, int featureLevel, boolean withPermissions) {
+    Page<byte[]> first = start.first();
     ResponseInfo info = first.info();
     return new SnapshotHeader(
         info.clusterId(),
@@ -229,7 +239,7 @@ public final class SnapshotSaver {
         first.revision(),
         info.storeTimeMillis(),
         featureLevel,
-        wallClock.get(),
+        start.takenAt(),
         kinds,
         PRODUCER,
         withPermissions ? FORMAT_WITH_PERMISSIONS : 1);

@@ -127,9 +127,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
 
   @Override
   public void refusedOtherGroup(String peer) {
-    report(
-        peer,
-        "has another cluster name, or only one of it and this node was restored, or from another file");
+    report(peer, "is of another restore, was not restored, or has another cluster name");
   }
 
   private IOException refuse(RaftRpcRequestProto addresses, String what) {
