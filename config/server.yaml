@@ -72,6 +72,11 @@ node:
   # STELE_NODE_LEADER_PRIORITY: an integer from 0 to 100
   leader-priority: 0
 
+  # The share of the JVM's heap that the node plans with, for calls, watches and caches. 0B: all of
+  # it in a server process, and a fifth (at least 96MiB) in an embedded node.
+  # STELE_NODE_MAX_HEAP: 0B, or a size from 32MiB to 1024GiB
+  max-heap: 0B
+
 # The listener for client and peer RPCs.
 api:
   # The gRPC address for clients and peers. Any client that reaches it has full access unless

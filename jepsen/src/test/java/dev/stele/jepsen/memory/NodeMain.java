@@ -61,7 +61,9 @@ public final class NodeMain {
   private NodeMain(List<String> settings) {
     node =
         StoreServer.start(
-            ConfigLoader.load(ConfigSources.none().withOverrides(settings)).config(),
+            ConfigLoader.load(ConfigSources.none().withOverrides(settings))
+                .config()
+                .withWholeHeap(),
             StoreServer.Options.embedded().withMeters(meters::set).withApplied(this::pausable));
   }
 

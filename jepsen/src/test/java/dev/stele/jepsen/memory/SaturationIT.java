@@ -36,12 +36,11 @@ import org.junit.jupiter.api.io.TempDir;
  * saturation.factor}, the load on each node as a multiple of its clients' pool.
  */
 @Tag("long")
-final class SaturationIT {
+class SaturationIT {
   private static final int SECONDS = Integer.getInteger("saturation.seconds", 60);
   private static final int HEAP_MIB = Integer.getInteger("saturation.heap", 256);
   private static final int FACTOR = Integer.getInteger("saturation.factor", 10);
   private static final long SEED = Long.getLong("saturation.seed", new Random().nextLong());
-  private static final long POOL_BYTES = ((long) HEAP_MIB << 20) / 3;
   private static final int MIN_WAVE_MILLIS = 4_000;
   private static final int MAX_WAVE_MILLIS = 16_000;
 
@@ -52,38 +51,63 @@ final class SaturationIT {
   private final Clients clients = new Clients();
   private final Map<String, Long> outcomes = new TreeMap<>();
   private final Map<String, String> unexpected = new TreeMap<>();
-  private ProcessCluster cluster;
+  private Nodes cluster;
+  private long poolBytes;
   private List<Integer> ports;
   private List<Endpoint> endpoints;
   private Catalog catalog;
   private final Map<String, Integer> refusedConnections = new TreeMap<>();
 
+  /** The three processes. */
+  record Nodes(List<Long> pids, long heapShareBytes, Runnable stop) {}
+
   /** A load on one node, whose clients disconnect at {@code endNanos}. */
   private record Wave(int port, Load.Held held, long endNanos) {}
 
   @BeforeEach
-  void startThreeNodes() throws IOException {
+  void startThreeNodes() throws Exception {
     try (MeasuredNode any =
         new MeasuredNode(directory, List.of(FreePorts.findRow(MeasuredNode.PORTS)), 0)) {
       endpoints = any.endpoints();
     }
     int port = FreePorts.findRow(25);
     ports = List.of(port, port + 10, port + 20);
+    cluster = start(ports);
+    poolBytes = cluster.heapShareBytes() / 3;
+    catalog = new Catalog(clients, endpoints, new Samples(), port);
+  }
+
+  /** Starts a node at each of {@code firstPorts}, and waits until all are ready. */
+  Nodes start(List<Integer> firstPorts) throws Exception {
     Launcher launcher =
         new Launcher(Path.of("..", "stele").toAbsolutePath())
             .with(Map.of("STELE_SERVER_HEAP", HEAP_MIB + "m"));
-    cluster =
-        new ProcessCluster(launcher, directory.resolve("data"), port, "compaction.keep-size=1GiB")
+    ProcessCluster servers =
+        new ProcessCluster(
+                launcher, directory.resolve("data"), firstPorts.get(0), "compaction.keep-size=1GiB")
             .withEtcd();
-    cluster.start();
-    catalog = new Catalog(clients, endpoints, new Samples(), port);
+    try {
+      servers.start();
+    } catch (RuntimeException e) {
+      servers.close();
+      throw e;
+    }
+    return new Nodes(
+        servers.nodes().stream().map(ProcessCluster.Node::pid).toList(),
+        (long) HEAP_MIB << 20,
+        servers::close);
+  }
+
+  /** Whether the heap has nothing but the node, so that it never has to shed load. */
+  boolean ownsHeap() {
+    return true;
   }
 
   @AfterEach
   void stopThem() {
     clients.close();
     if (cluster != null) {
-      cluster.close();
+      cluster.stop().run();
     }
   }
 
@@ -92,7 +116,8 @@ final class SaturationIT {
     List<Shape> shapes =
         endpoints.stream().flatMap(endpoint -> catalog.clientShapes(endpoint).stream()).toList();
     System.out.printf(
-        "seed %s, heap %s MiB, %s s, %s shapes%n", SEED, HEAP_MIB, SECONDS, shapes.size());
+        "seed %s, heap %s MiB, %s s, %s shapes%n",
+        SEED, cluster.heapShareBytes() >> 20, SECONDS, shapes.size());
     survives(() -> mix(shapes));
     System.out.println("outcomes " + outcomes + ", refused connections " + refusedConnections);
     assertThat(unexpected).as("errors that are not retryable").isEmpty();
@@ -150,7 +175,8 @@ final class SaturationIT {
   private void survives(Runnable overload) throws Exception {
     List<String> harms = new ArrayList<>();
     double term = metric(ports.get(0), "stele_term");
-    try (Bystander bystander = new Bystander(catalog, ports, cluster.endpoints())) {
+    String addresses = String.join(",", ports.stream().map(port -> "127.0.0.1:" + port).toList());
+    try (Bystander bystander = new Bystander(catalog, ports, addresses)) {
       overload.run();
       assertThat(exited()).as("nodes that exited, with seed %s", SEED).isEmpty();
       harms.addAll(bystander.finish());
@@ -159,9 +185,9 @@ final class SaturationIT {
       double elections = metric(port, "stele_term") - term;
       double backstops = metric(port, "stele_memory_backstop_total");
       System.out.printf(
-          "node at %s: %s rejections for memory%n",
-          port, metric(port, "stele_memory_rejections_total"));
-      if (elections != 0 || backstops != 0) {
+          "node at %s: %s rejections for memory, %s backstops%n",
+          port, metric(port, "stele_memory_rejections_total"), backstops);
+      if (elections != 0 || (backstops != 0 && ownsHeap())) {
         harms.add("node at %s: %s elections, %s backstops".formatted(port, elections, backstops));
       }
     }
@@ -170,8 +196,8 @@ final class SaturationIT {
         .isEmpty();
   }
 
-  private List<ProcessCluster.Node> exited() {
-    return cluster.nodes().stream().filter(node -> ProcessHandle.of(node.pid()).isEmpty()).toList();
+  private List<Long> exited() {
+    return cluster.pids().stream().filter(pid -> ProcessHandle.of(pid).isEmpty()).toList();
   }
 
   /** Keeps every node's waves at {@link #FACTOR} times its pool, and replaces those that end. */
@@ -193,10 +219,10 @@ final class SaturationIT {
                   .mapToLong(wave -> wave.held.bytes())
                   .sum();
       int port = Collections.min(ports, Comparator.comparing(bytes));
-      if (bytes.apply(port) < FACTOR * POOL_BYTES) {
+      if (bytes.apply(port) < FACTOR * poolBytes) {
         started++;
         long millis = random.nextInt(MIN_WAVE_MILLIS, MAX_WAVE_MILLIS);
-        Load.Held held = randomLoad(shapes, random).start(clients, port, 2 * POOL_BYTES);
+        Load.Held held = randomLoad(shapes, random).start(clients, port, 2 * poolBytes);
         waves.add(new Wave(port, held, System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis)));
       } else {
         wasFull = true;

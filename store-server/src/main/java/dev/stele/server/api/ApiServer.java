@@ -3,6 +3,7 @@ package dev.stele.server.api;
 
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.port.Network;
@@ -130,8 +131,7 @@ public final class ApiServer implements AutoCloseable {
   }
 
   private void every(Duration delay, Runnable task) {
-    timers.add(
-        loops.timer().scheduleWithFixedDelay(task, 0, delay.toMillis(), TimeUnit.MILLISECONDS));
+    timers.add(WorkerThread.repeat(loops.timer(), Duration.ZERO, delay, task));
   }
 
   /**

@@ -3,6 +3,7 @@ package dev.stele.server.boot;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * the end, with the others as suppressed exceptions. Used by one thread.
  */
 final class CloseSteps {
+  private static final int MEMORY_RETRIES = 20;
+  private static final long RETRY_NANOS = 250_000_000;
+
   private final Deque<Step> steps = new ArrayDeque<>();
 
   /** Something to undo. */
@@ -39,11 +43,24 @@ final class CloseSteps {
     }
   }
 
+  /** The application of an embedded node may have filled the heap for a moment. */
+  private static void persist(Step step) throws Exception {
+    for (int retry = 0; retry < MEMORY_RETRIES; retry++) {
+      try {
+        step.run();
+        return;
+      } catch (OutOfMemoryError e) {
+        LockSupport.parkNanos(RETRY_NANOS);
+      }
+    }
+    step.run();
+  }
+
   private static @Nullable RuntimeException attempt(Step step, @Nullable RuntimeException earlier) {
     try {
-      step.run();
+      persist(step);
       return earlier;
-    } catch (Exception e) {
+    } catch (Exception | Error e) {
       if (e instanceof InterruptedException) {
         Thread.currentThread().interrupt();
       }

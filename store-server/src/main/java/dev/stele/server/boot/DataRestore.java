@@ -185,7 +185,7 @@ public final class DataRestore {
       NativeLibrary.load(root.resolve(DataDirectory.LIBRARIES));
     }
     Restored restored =
-        backup.restore(DataParts.STORE.in(root), PartSettings.storage(config.storage()), progress);
+        backup.restore(DataParts.STORE.in(root), PartSettings.storage(config), progress);
     RestoredDenials.requireNone(restored.permissions(), config);
     steps.accept(Step.STORE);
     String cluster = config.cluster().name();

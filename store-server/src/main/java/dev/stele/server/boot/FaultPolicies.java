@@ -12,71 +12,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicReference;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What happens when a node cannot continue safely: one policy for a standalone process, and one for
- * a node embedded in an application.
+ * What happens when a server process cannot continue safely. An embedded node has a {@link
+ * Supervisor} instead.
  */
 final class FaultPolicies {
   private FaultPolicies() {}
-
-  /**
-   * Stops the node at its first fault and records the fault. The host application continues. A new
-   * thread stops the node, because stopping may wait for the thread that found the fault.
-   */
-  static final class EmbeddedFaults implements FaultPolicy {
-    private static final Logger LOG = LoggerFactory.getLogger(EmbeddedFaults.class);
-
-    private final String nodeId;
-    private final Path dataDir;
-    private final AtomicReference<@Nullable NodeFault> first = new AtomicReference<>();
-    private @Nullable Runnable stop;
-
-    EmbeddedFaults(String nodeId, Path dataDir) {
-      this.nodeId = nodeId;
-      this.dataDir = dataDir;
-    }
-
-    @Override
-    public void fatal(String failed, Throwable cause) {
-      String what = DiskFault.of(failed, cause, dataDir).map(DiskFault::what).orElse(failed);
-      LOG.atError()
-          .addKeyValue("node", nodeId)
-          .addKeyValue("fault", what)
-          .setCause(cause)
-          .log("stopping the node after a fatal error: {}", what);
-      if (first.compareAndSet(null, new NodeFault(what, cause))) {
-        stopOnce();
-      }
-    }
-
-    /**
-     * Sets how to stop the node, once it has started. Stops it at once if there was a fault
-     * already.
-     */
-    synchronized void armed(Runnable stopNode) {
-      stop = stopNode;
-      if (first.get() != null) {
-        stopOnce();
-      }
-    }
-
-    private synchronized void stopOnce() {
-      Runnable stopNode = stop;
-      if (stopNode != null) {
-        stop = null;
-        new Thread(stopNode, "stele-fault-" + nodeId).start();
-      }
-    }
-
-    Optional<NodeFault> first() {
-      return Optional.ofNullable(first.get());
-    }
-  }
 
   /**
    * Exits the process at the first fault. The state on disk is correct, but the state in memory may

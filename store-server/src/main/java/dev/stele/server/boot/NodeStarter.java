@@ -68,13 +68,12 @@ import org.slf4j.LoggerFactory;
 final class NodeStarter {
   private static final Logger LOG = LoggerFactory.getLogger(NodeStarter.class);
 
-  private static final HeapShares HEAP = HeapShares.ofThisProcess();
-  private static final WatchSettings WATCHES = WatchSettings.of(HEAP.cache());
-
   private final StoreConfig config;
   private final StoreServer.Options options;
   private final FaultPolicy faults;
   private final Runnable copied;
+  private final HeapShares heap;
+  private final WatchSettings watchSettings;
   private final RecentTraces traces = new RecentTraces();
 
   /** The components opened so far, which are closed if a later one fails to open. */
@@ -86,6 +85,8 @@ final class NodeStarter {
     this.options = options;
     this.faults = faults;
     this.copied = copied;
+    heap = new HeapShares(config.node().heapBytes(), config.relay().isOn());
+    watchSettings = WatchSettings.of(heap.cache());
   }
 
   /**
@@ -99,6 +100,9 @@ final class NodeStarter {
       StoreConfig config, StoreServer.Options options, FaultPolicy faults, Runnable copied) {
     NodeStarter starter = new NodeStarter(config, options, faults, copied);
     try {
+      // These reject an unsupported JVM before the data directory is touched.
+      RatisInternals.get();
+      starter.checkHeap();
       return starter.openAll();
     } catch (IOException | RuntimeException e) {
       try {
@@ -111,10 +115,9 @@ final class NodeStarter {
   }
 
   private NodeComponents openAll() throws IOException {
-    // Rejects an unsupported Ratis before the data directory is touched.
-    RatisInternals.get();
     NodeTls tls = CredentialRefresh.open(config);
-    StorageComponents storage = StorageComponents.open(config, options, faults, WATCHES, opened);
+    StorageComponents storage =
+        StorageComponents.open(config, options, faults, watchSettings, opened);
     RocksStateStore store = storage.store();
     NodeMetrics metrics = storage.metrics();
     StateGuard guard = new StateGuard(storage.alarms());
@@ -171,6 +174,26 @@ final class NodeStarter {
         credentialRefresh(storage, consensus, identity, tls));
   }
 
+  private void checkHeap() {
+    long jvm = Runtime.getRuntime().maxMemory();
+    // Some collectors report less than -Xmx, so a share of exactly that size is accepted.
+    if (config.node().maxHeapBytes() > jvm + jvm / 4) {
+      throw new StartException(
+          ("node %s cannot start: node.max-heap is %s MiB, but the JVM's heap is %s MiB. Lower the"
+                  + " setting, or raise the heap")
+              .formatted(config.node().id(), config.node().maxHeapBytes() >> 20, jvm >> 20),
+          null,
+          StartException.INPUT);
+    }
+    if (jvm < HeapShares.SAFE_HEAP_BYTES) {
+      LOG.atWarn()
+          .addKeyValue("node", config.node().id())
+          .log(
+              "a heap of {} MiB may be too small for the largest writes: use 256 MiB or more",
+              jvm >> 20);
+    }
+  }
+
   private CredentialRefresh credentialRefresh(
       StorageComponents storage, Replication consensus, PeerIdentity identity, NodeTls tls) {
     return CredentialRefresh.start(
@@ -204,18 +227,11 @@ final class NodeStarter {
   private RequestLayer requests(
       ServerContext context, StorageComponents storage, @Nullable NodeTracer tracer) {
     ApiSettings settings = PartSettings.api(config);
-    if (HEAP.heapBytes() < HeapShares.SAFE_HEAP_BYTES) {
-      LOG.atWarn()
-          .addKeyValue("node", config.node().id())
-          .log(
-              "a heap of {} MiB may be too small for the largest writes: use 256 MiB or more",
-              HEAP.heapBytes() >> 20);
-    }
     RequestLayer requests =
         new RequestLayer(
             context,
             settings.readers(),
-            new HeapShares(HEAP.heapBytes(), config.relay().isOn()),
+            heap,
             config.log().slow(),
             tracer,
             new SupportInfo(EffectiveSettings.of(config), options.logLines()));
@@ -400,7 +416,7 @@ final class NodeStarter {
             consensus.leadership(),
             new WatchEncoder(traces),
             consensus.membership().relay().map(relay -> whileListed(relay, named)).orElse(named),
-            WATCHES,
+            watchSettings,
             options.ticker(),
             metrics.registry(),
             accesses,

@@ -30,7 +30,8 @@ final class PartSettings {
 
   private PartSettings() {}
 
-  static StorageSettings storage(StoreConfig.Storage storage) {
+  static StorageSettings storage(StoreConfig config) {
+    StoreConfig.Storage storage = config.storage();
     return new StorageSettings(
         storage.writeBufferBytes(),
         storage.blockCacheBytes(),
@@ -39,7 +40,8 @@ final class PartSettings {
         storage.backgroundJobs(),
         storage.flushCommands(),
         storage.flushBytes(),
-        storage.flushInterval().toMillis());
+        storage.flushInterval().toMillis(),
+        config.node().heapBytes());
   }
 
   static ScrubSettings scrubs(StoreConfig.Storage storage) {
@@ -65,7 +67,8 @@ final class PartSettings {
         config.cluster().kinds(),
         config.cluster().auth(),
         config.node().knownFeatureLevel(),
-        tls);
+        tls,
+        config.node().heapBytes());
   }
 
   private static ConsensusSettings.Place place(DataMarker.Belonging belonging) {
@@ -97,7 +100,7 @@ final class PartSettings {
   static int wantedConnections(StoreConfig config) {
     StoreConfig.Api api = config.api();
     return api.maxConnections() == 0
-        ? ApiSettings.at(api.listen().host(), api.listen().port()).maxConnections()
+        ? ApiSettings.defaultConnections(config.node().heapBytes())
         : api.maxConnections();
   }
 

@@ -6,8 +6,11 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +30,8 @@ final class ReopeningNode {
   private final Object change = new Object();
 
   private Consumer<NodeComponents> opened = components -> {};
+  private final List<Function<MeterExport.Reading, Runnable>> meterSinks = new ArrayList<>();
+  private final List<MeterExport> exports = new ArrayList<>();
   private volatile NodeComponents components;
   private volatile boolean open;
   private volatile boolean ending;
@@ -49,6 +54,20 @@ final class ReopeningNode {
       opened = step;
       step.accept(components);
     }
+  }
+
+  /** Exports the meters of the current components, and of the new ones after each reopen. */
+  void exportMeters(Function<MeterExport.Reading, Runnable> sink) {
+    synchronized (change) {
+      meterSinks.add(sink);
+      if (open) {
+        export(sink);
+      }
+    }
+  }
+
+  private void export(Function<MeterExport.Reading, Runnable> sink) {
+    exports.add(new MeterExport(components.storage().metrics().registry(), sink));
   }
 
   /** The current parts. They may be closed. */
@@ -97,8 +116,11 @@ final class ReopeningNode {
 
   private void close(Consumer<NodeComponents> manner) {
     revision();
+    CloseSteps closing = new CloseSteps();
+    exports.forEach(export -> closing.then(export::close));
+    closing.then(exports::clear).then(() -> manner.accept(components));
     open = false;
-    manner.accept(components);
+    closing.run();
   }
 
   /** Returns immediately, because one of the components calls this. */
@@ -132,6 +154,7 @@ final class ReopeningNode {
         components = NodeStarter.open(same, options, faults, this::reopenSoon);
         open = true;
         opened.accept(components);
+        meterSinks.forEach(this::export);
       } catch (RuntimeException e) {
         faults.fatal("the node could not restart after installing a snapshot", e);
         return;

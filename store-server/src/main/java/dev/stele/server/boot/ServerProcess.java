@@ -35,7 +35,7 @@ public final class ServerProcess {
    */
   public static void run(LoadedConfig loaded, StoreServer.Options options)
       throws InterruptedException {
-    StoreConfig config = loaded.config();
+    StoreConfig config = loaded.config().withWholeHeap();
     ProcessFaults faults = new ProcessFaults(config.node().id(), config.node().dataDir());
     Thread.setDefaultUncaughtExceptionHandler(
         (thread, cause) -> faults.fatal("thread " + thread.getName() + " died", cause));

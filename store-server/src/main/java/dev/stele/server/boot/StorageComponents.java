@@ -83,7 +83,7 @@ record StorageComponents(
     DiskLooks disk = disk(config, disks, alarms, metrics, options.ticker(), faults);
     opened.first(disk::close);
     NativeLibrary.load(directory.libraries());
-    StorageSettings settings = PartSettings.storage(config.storage());
+    StorageSettings settings = PartSettings.storage(config);
     RocksStateStore store = RocksStateStore.open(directory.store(), settings);
     opened.first(store::close);
     startSpace.after(store.intake()::drop);

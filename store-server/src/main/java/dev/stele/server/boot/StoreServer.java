@@ -2,7 +2,6 @@
 package dev.stele.server.boot;
 
 import com.google.common.util.concurrent.Uninterruptibles;
-import dev.stele.server.boot.FaultPolicies.EmbeddedFaults;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.consensus.ConsensusNode;
@@ -31,9 +30,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
@@ -50,10 +53,10 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>Thread-safe. The node installs no signal handlers or shutdown hooks, and its threads are
- * daemons: close it before the program exits. If it cannot continue safely, for example because its
- * disk fails, it stops, and the program continues. {@link #whenStopped} and {@link #fault} report
- * the cause. Restart it on the same data directory.
+ * <p>Thread-safe. The node installs no signal handlers or shutdown hooks: close it, or the JVM may
+ * not exit. If it cannot continue safely, for example because its disk fails, one of its threads
+ * dies or the heap is exhausted, it stops, and the program continues. {@link #whenStopped} and
+ * {@link #fault} report the cause. Restart it on the same data directory.
  */
 public final class StoreServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StoreServer.class);
@@ -64,20 +67,32 @@ public final class StoreServer implements AutoCloseable {
   /** The timeout of one readiness check. */
   private static final Duration READY_PROBE = Duration.ofMillis(500);
 
+  /** The nodes in this JVM that have started and not stopped. */
+  private static final AtomicInteger RUNNING = new AtomicInteger();
+
   private final StoreConfig config;
   private final Options options;
-  private final EmbeddedFaults faults;
+  private final Supervisor supervisor;
+  private final NodeThreads threads;
   private final ReopeningNode node;
   private final AtomicBoolean stopping = new AtomicBoolean();
   private final CountDownLatch stopped = new CountDownLatch(1);
   private final CompletableFuture<Optional<NodeFault>> end = new CompletableFuture<>();
   private volatile boolean removed;
 
+  /** Only the supervisor's thread uses it. */
+  private boolean stoppingAfterFault;
+
   private StoreServer(
-      StoreConfig config, Options options, EmbeddedFaults faults, ReopeningNode node) {
+      StoreConfig config,
+      Options options,
+      Supervisor supervisor,
+      NodeThreads threads,
+      ReopeningNode node) {
     this.config = config;
     this.options = options;
-    this.faults = faults;
+    this.supervisor = supervisor;
+    this.threads = threads;
     this.node = node;
   }
 
@@ -170,11 +185,34 @@ public final class StoreServer implements AutoCloseable {
    * @throws StartException if a component cannot be opened, for example because a port is in use
    */
   public static StoreServer start(StoreConfig config, Options options) {
-    EmbeddedFaults embedded = new EmbeddedFaults(config.node().id(), config.node().dataDir());
-    FaultPolicy policy = options.faults().orElse(embedded);
+    Supervisor supervisor = new Supervisor(config.node().id(), config.node().dataDir());
+    FaultPolicy policy = options.faults().orElse(supervisor);
+    NodeThreads threads =
+        new NodeThreads(
+            config.node().id(),
+            options.faults().isEmpty()
+                ? supervisor
+                : (thread, cause) -> policy.fatal("thread " + thread.getName() + " died", cause));
+    try {
+      return threads.call("stele-start", () -> open(config, options, supervisor, threads));
+    } catch (RuntimeException e) {
+      threads.stopReporting();
+      threads.awaitEnd(false);
+      threads.release();
+      throw e;
+    }
+  }
+
+  private static StoreServer open(
+      StoreConfig config, Options options, Supervisor supervisor, NodeThreads threads) {
+    FaultPolicy policy = options.faults().orElse(supervisor);
     StoreServer server =
-        new StoreServer(config, options, embedded, new ReopeningNode(config, options, policy));
-    embedded.armed(server::kill);
+        new StoreServer(
+            config, options, supervisor, threads, new ReopeningNode(config, options, policy));
+    RUNNING.incrementAndGet();
+    if (options.faults().isEmpty()) {
+      supervisor.start(threads, server::stopAfterFault);
+    }
     server.node.each(opened -> server.followBelonging(opened, policy));
     Leadership.Standing standing = server.leadership().standing();
     LOG.atInfo()
@@ -239,7 +277,7 @@ public final class StoreServer implements AutoCloseable {
                 + " with its data in {}, which can be deleted",
             config.node().dataDir());
     removed = true;
-    stop("removed", NodeComponents::close);
+    stop("removed", true);
   }
 
   /** Whether the node stopped because the cluster removed it. */
@@ -316,7 +354,7 @@ public final class StoreServer implements AutoCloseable {
 
   /** The failure that stopped the node, unless it was passed to a fault policy. */
   public Optional<NodeFault> fault() {
-    return faults.first();
+    return supervisor.first();
   }
 
   /**
@@ -340,7 +378,7 @@ public final class StoreServer implements AutoCloseable {
     return false;
   }
 
-  private boolean isReady(long deadlineNanos) {
+  private boolean isReady(long deadlineNanos) throws InterruptedException {
     long probeNanos = options.ticker().nanos() + READY_PROBE.toNanos();
     long nanos = probeNanos - deadlineNanos < 0 ? probeNanos : deadlineNanos;
     NodeComponents now = node.last();
@@ -351,7 +389,7 @@ public final class StoreServer implements AutoCloseable {
         return false;
       }
     }
-    if (!node.isOpen() || !isAdmitted(now.reads(), nanos)) {
+    if (!node.isOpen() || !isAdmitted(now, nanos)) {
       return false;
     }
     now.api().readiness().admitted();
@@ -362,13 +400,45 @@ public final class StoreServer implements AutoCloseable {
     }
   }
 
-  private static boolean isAdmitted(ReadIndex reads, long nanos) {
-    // Components that were just closed no longer enforce deadlines.
-    return reads
-        .linearizable(nanos)
-        .thenApply(ReadIndex.Admitted.class::isInstance)
-        .completeOnTimeout(false, 2 * READY_PROBE.toMillis(), TimeUnit.MILLISECONDS)
-        .join();
+  private static boolean isAdmitted(NodeComponents now, long nanos) throws InterruptedException {
+    try {
+      // On a thread of the node, because gRPC would leave thread-locals on the caller's.
+      return CompletableFuture.supplyAsync(
+                  () -> now.reads().linearizable(nanos), now.requests().readers())
+              .thenCompose(admission -> admission)
+              // Components that were just closed no longer enforce deadlines.
+              .get(2 * READY_PROBE.toMillis(), TimeUnit.MILLISECONDS)
+          instanceof ReadIndex.Admitted;
+    } catch (TimeoutException | RejectedExecutionException lateOrClosed) {
+      return false;
+    } catch (ExecutionException e) {
+      throw new IllegalStateException("cannot check the node's readiness", e.getCause());
+    }
+  }
+
+  /**
+   * Why this node is not ready, as {@code /readyz} reports it; empty if it is ready. Does not wait
+   * for other nodes.
+   */
+  public Optional<String> whyNotReady() {
+    Optional<NodeFault> fault = fault();
+    if (fault.isPresent()) {
+      return Optional.of("the node stopped after a fatal error: " + fault.get().what());
+    }
+    if (stopping.get()) {
+      return Optional.of(removed ? "the node was removed from the cluster" : "the node is stopped");
+    }
+    Optional<String> reopening = Optional.of("the node is loading a snapshot");
+    try {
+      return node.isOpen() ? obstacle() : reopening;
+    } catch (IllegalStateException closed) {
+      return reopening;
+    }
+  }
+
+  /** For {@link NodeMeters}. */
+  void exportMeters(Function<MeterExport.Reading, Runnable> sink) {
+    node.exportMeters(sink);
   }
 
   /**
@@ -391,7 +461,7 @@ public final class StoreServer implements AutoCloseable {
    */
   @Override
   public void close() {
-    stop("orderly", NodeComponents::close);
+    stop("orderly", true);
   }
 
   /**
@@ -399,7 +469,7 @@ public final class StoreServer implements AutoCloseable {
    * No acknowledged write is lost.
    */
   public void kill() {
-    stop("at once", NodeComponents::kill);
+    stop("at once", false);
   }
 
   /** Why this node is not ready, human-readable; empty if it is ready. */
@@ -411,18 +481,60 @@ public final class StoreServer implements AutoCloseable {
     return stopping.get();
   }
 
-  private void stop(String manner, Consumer<NodeComponents> close) {
+  private void stop(String manner, boolean graceful) {
     if (!stopping.compareAndSet(false, true)) {
       Uninterruptibles.awaitUninterruptibly(stopped);
       return;
     }
-    LOG.atInfo().addKeyValue("node", nodeId()).addKeyValue("manner", manner).log("stopping");
+    boolean last = RUNNING.decrementAndGet() == 0;
+    supervisor.dismiss();
     try {
-      node.end(close);
+      boolean unused =
+          threads.call(
+              "stele-close",
+              () -> {
+                closeComponents(manner, graceful);
+                return true;
+              });
+    } finally {
+      // A program with a fault policy of its own is usually about to exit.
+      threads.awaitEnd(last && graceful && options.faults().isEmpty());
+      threads.release();
+      announceStop();
+    }
+  }
+
+  /** Runs on the supervisor's thread, which repeats it if it runs out of memory. */
+  private void stopAfterFault() {
+    if (!stoppingAfterFault) {
+      if (!stopping.compareAndSet(false, true)) {
+        return;
+      }
+      stoppingAfterFault = true;
+      RUNNING.decrementAndGet();
+    }
+    try {
+      closeComponents("at once", false);
+    } catch (RuntimeException | LinkageError e) {
+      LOG.atWarn().addKeyValue("node", nodeId()).setCause(e).log("the node did not stop cleanly");
+    }
+    threads.awaitEnd(false);
+    announceStop();
+  }
+
+  private void closeComponents(String manner, boolean graceful) {
+    threads.stopReporting();
+    LOG.atInfo().addKeyValue("node", nodeId()).addKeyValue("manner", manner).log("stopping");
+    node.end(graceful ? NodeComponents::close : NodeComponents::kill);
+  }
+
+  private void announceStop() {
+    try {
+      supervisor.logFault();
+      LOG.atInfo().addKeyValue("node", nodeId()).log("stopped");
     } finally {
       stopped.countDown();
-      LOG.atInfo().addKeyValue("node", nodeId()).log("stopped");
-      end.complete(faults.first());
+      end.complete(supervisor.first());
     }
   }
 }

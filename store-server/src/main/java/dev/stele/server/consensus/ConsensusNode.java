@@ -42,6 +42,7 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -50,7 +51,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
@@ -287,8 +287,8 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     proposer.start();
     metrics.bind();
     health.start();
-    ScheduledFuture<?> unused =
-        tending.scheduleWithFixedDelay(this::tend, TEND_MILLIS, TEND_MILLIS, TimeUnit.MILLISECONDS);
+    Duration every = Duration.ofMillis(TEND_MILLIS);
+    ScheduledFuture<?> unused = WorkerThread.repeat(tending, every, every, this::tend);
   }
 
   /** Sets where this node's consensus layer raises its alarms. */

@@ -12,7 +12,6 @@ import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
@@ -39,9 +38,8 @@ final class HealthMonitor {
   }
 
   void start() {
-    long millis = RatisNode.HEALTH_EVERY.toMillis();
     ScheduledFuture<?> unused =
-        thread.scheduleWithFixedDelay(this::check, millis, millis, TimeUnit.MILLISECONDS);
+        WorkerThread.repeat(thread, RatisNode.HEALTH_EVERY, RatisNode.HEALTH_EVERY, this::check);
   }
 
   void reportTo(Alarms nodeAlarms) {

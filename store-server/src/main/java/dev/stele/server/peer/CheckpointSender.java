@@ -87,11 +87,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
         new ScheduledThreadPoolExecutor(
             1, WorkerThread.named("stele-checkpoint-" + context.selfId()));
     ScheduledFuture<?> unusedLook =
-        thread.scheduleWithFixedDelay(
-            this::deleteIfIdle,
-            LOOK_EVERY.toMillis(),
-            LOOK_EVERY.toMillis(),
-            TimeUnit.MILLISECONDS);
+        WorkerThread.repeat(thread, LOOK_EVERY, LOOK_EVERY, this::deleteIfIdle);
   }
 
   /**

@@ -4,6 +4,7 @@ package dev.stele.server.peer;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.admission.DiskSpaceGuard;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.peer.Succession.Cause;
 import dev.stele.server.peer.Succession.Step;
 import dev.stele.server.port.Alarm;
@@ -22,7 +23,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -66,8 +66,7 @@ public final class PeerMonitor {
 
   /** Starts polling. To stop, cancel the returned future. */
   public ScheduledFuture<?> start(ScheduledExecutorService timer) {
-    return timer.scheduleWithFixedDelay(
-        this::tick, TICK.toMillis(), TICK.toMillis(), TimeUnit.MILLISECONDS);
+    return WorkerThread.repeat(timer, TICK, TICK, this::tick);
   }
 
   private void tick() {

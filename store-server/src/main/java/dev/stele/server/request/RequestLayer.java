@@ -4,6 +4,7 @@ package dev.stele.server.request;
 import dev.stele.server.admission.DiskSpaceGuard;
 import dev.stele.server.admission.MemberReports;
 import dev.stele.server.admission.WriteAdmission;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.memory.MemoryMonitor;
@@ -17,10 +18,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +39,7 @@ public final class RequestLayer implements AutoCloseable {
   private final ThreadPoolExecutor longReaders = pool("stele-long-reader-", LONG_READERS);
   private final ThreadPoolExecutor checker = pool("stele-checker-", 1);
   private final ScheduledThreadPoolExecutor timer =
-      new ScheduledThreadPoolExecutor(1, daemons("stele-leader-retry-"));
+      new ScheduledThreadPoolExecutor(1, WorkerThread.numbered("stele-leader-retry-"));
   private final LeaderRetry retry = new LeaderRetry(timer);
   private final MemoryBudget memory;
   private final MemoryMonitor monitor;
@@ -87,8 +86,11 @@ public final class RequestLayer implements AutoCloseable {
     timing = new CallTiming(slow.isZero() ? null : slowCalls, tracer);
     if (!slow.isZero()) {
       ScheduledFuture<?> unused =
-          timer.scheduleWithFixedDelay(
-              () -> gc.sample(context.ticker().nanos()), 0, 1, TimeUnit.SECONDS);
+          WorkerThread.repeat(
+              timer,
+              Duration.ZERO,
+              Duration.ofSeconds(1),
+              () -> gc.sample(context.ticker().nanos()));
     }
   }
 
@@ -185,15 +187,11 @@ public final class RequestLayer implements AutoCloseable {
 
   private static ThreadPoolExecutor pool(String name, int threads) {
     return new ThreadPoolExecutor(
-        threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons(name));
-  }
-
-  private static ThreadFactory daemons(String name) {
-    AtomicInteger number = new AtomicInteger();
-    return task -> {
-      Thread thread = new Thread(task, name + number.incrementAndGet());
-      thread.setDaemon(true);
-      return thread;
-    };
+        threads,
+        threads,
+        0,
+        TimeUnit.SECONDS,
+        new LinkedBlockingQueue<>(),
+        WorkerThread.numbered(name));
   }
 }

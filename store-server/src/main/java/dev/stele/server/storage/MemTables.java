@@ -87,9 +87,14 @@ final class MemTables {
    * @param standing what RocksDB contains
    * @param reclaimed how far history is reclaimed
    * @param maxBytes approximate heap for all memtables; one entry may exceed it
+   * @param heapBytes the node's share of the heap
    */
   MemTables(
-      RocksDatabase database, MetaCodec.Standing standing, Position reclaimed, long maxBytes) {
+      RocksDatabase database,
+      MetaCodec.Standing standing,
+      Position reclaimed,
+      long maxBytes,
+      long heapBytes) {
     this.database = database;
     this.maxBytes = maxBytes;
     batch = new MemTableBatch(database::id, standing.format());
@@ -103,7 +108,7 @@ final class MemTables {
             standing.applied(),
             meta.floor(),
             reclaimed,
-            new SegmentCache(Runtime.getRuntime().maxMemory() / SEGMENTS_HEAP_SHARE),
+            new SegmentCache(heapBytes / SEGMENTS_HEAP_SHARE),
             open);
     current =
         new StateVersion(

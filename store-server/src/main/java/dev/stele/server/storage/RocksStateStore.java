@@ -96,11 +96,11 @@ public final class RocksStateStore implements StateStore {
     checkpoints = new CheckpointWriter(this, layout, FileHash.resting(Ticker.SYSTEM));
     intake = new CheckpointReceiver(this, layout, live.number() + 1, FileHash.quick());
     long shareBytes =
-        Math.min(
-            settings.writeBufferBytes() / BUFFERS_SHARE,
-            Runtime.getRuntime().maxMemory() / HEAP_SHARE);
+        Math.min(settings.writeBufferBytes() / BUFFERS_SHARE, settings.heapBytes() / HEAP_SHARE);
     memTableBytes = Math.min(shareBytes, WRITE_BACK_BYTES);
-    memTables = new MemTables(database, standing, reclaimed, MEM_TABLES_MAX * shareBytes);
+    memTables =
+        new MemTables(
+            database, standing, reclaimed, MEM_TABLES_MAX * shareBytes, settings.heapBytes());
     merger = new FileMerger(database);
     pruner = new RowPruner(database, memTables);
     versions = new VersionIndex(database);

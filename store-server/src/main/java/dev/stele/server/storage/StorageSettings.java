@@ -17,6 +17,7 @@ package dev.stele.server.storage;
  * @param flushBytes the size of unflushed rows at which a flush begins, 64 KiB to 4 GiB
  * @param flushIntervalMillis the age of the oldest unflushed change at which a flush begins, 1 to
  *     3,600,000
+ * @param heapBytes the node's share of the heap
  */
 public record StorageSettings(
     long writeBufferBytes,
@@ -26,7 +27,8 @@ public record StorageSettings(
     int backgroundJobs,
     int flushCommands,
     long flushBytes,
-    long flushIntervalMillis) {
+    long flushIntervalMillis,
+    long heapBytes) {
   private static final long KIB = 1L << 10;
   private static final long MIB = 1L << 20;
   private static final long GIB = 1L << 30;
@@ -44,6 +46,28 @@ public record StorageSettings(
     require("flushCommands", flushCommands, 1, 10_000_000);
     require("flushBytes", flushBytes, 64 * KIB, 4 * GIB);
     require("flushIntervalMillis", flushIntervalMillis, 1, 3_600_000);
+  }
+
+  /** For a store that may plan with the whole heap. */
+  public StorageSettings(
+      long writeBufferBytes,
+      long blockCacheBytes,
+      long rowCacheBytes,
+      Compression compression,
+      int backgroundJobs,
+      int flushCommands,
+      long flushBytes,
+      long flushIntervalMillis) {
+    this(
+        writeBufferBytes,
+        blockCacheBytes,
+        rowCacheBytes,
+        compression,
+        backgroundJobs,
+        flushCommands,
+        flushBytes,
+        flushIntervalMillis,
+        Runtime.getRuntime().maxMemory());
   }
 
   /** The default settings. */

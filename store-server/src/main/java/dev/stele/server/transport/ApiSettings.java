@@ -74,7 +74,8 @@ public record ApiSettings(
         Optional.empty());
   }
 
-  static int defaultConnections(long heapBytes) {
+  /** The default of {@code api.max-connections}. */
+  public static int defaultConnections(long heapBytes) {
     return (int)
         Math.max(CONNECTIONS_MIN, Math.min(CONNECTIONS_MAX, heapBytes / BYTES_PER_CONNECTION));
   }

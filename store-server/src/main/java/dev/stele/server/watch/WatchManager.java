@@ -19,7 +19,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * The watches of a node. One thread reads each new revision once and sends it to the matching
@@ -101,14 +100,7 @@ public final class WatchManager implements AutoCloseable {
   }
 
   private static ExecutorService pool() {
-    AtomicInteger number = new AtomicInteger();
-    return Executors.newFixedThreadPool(
-        POOL_THREADS,
-        task -> {
-          Thread reader = new Thread(task, "stele-watch-reader-" + number.incrementAndGet());
-          reader.setDaemon(true);
-          return reader;
-        });
+    return Executors.newFixedThreadPool(POOL_THREADS, WorkerThread.numbered("stele-watch-reader-"));
   }
 
   /**

@@ -41,7 +41,8 @@ final class MemTablesTest {
             database,
             new MetaCodec.Standing(MetaCodec.FORMAT, LogPosition.NONE, StoreMeta.EMPTY),
             Position.NONE,
-            BYTES_MAX);
+            BYTES_MAX,
+            Runtime.getRuntime().maxMemory());
   }
 
   @AfterEach

@@ -3,6 +3,7 @@ package dev.stele.server.api.etcd;
 
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmTermResponse;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
@@ -83,8 +84,7 @@ final class EtcdMetrics implements AutoCloseable {
 
   private static ScheduledFuture<?> every(
       ScheduledExecutorService timer, Duration delay, Runnable task) {
-    return timer.scheduleWithFixedDelay(
-        task, delay.toMillis(), delay.toMillis(), TimeUnit.MILLISECONDS);
+    return WorkerThread.repeat(timer, delay, delay, task);
   }
 
   private void gauge(String name, String description, Supplier<Number> value) {

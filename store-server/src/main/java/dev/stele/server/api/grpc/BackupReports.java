@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 
 /** Records successful backups at this node, and at the others that it can reach. */
 public final class BackupReports {
@@ -57,10 +56,7 @@ public final class BackupReports {
     }
     for (NodeAddress node : call.source().forwarded() ? List.<NodeAddress>of() : context.nodes()) {
       if (!node.id().equals(context.selfId())) {
-        recorded.add(
-            peers
-                .repeat(call, node)
-                .completeOnTimeout(null, PATIENCE.toMillis(), TimeUnit.MILLISECONDS));
+        recorded.add(peers.repeat(call, node, PATIENCE));
       }
     }
     ReportBackupResponse response =

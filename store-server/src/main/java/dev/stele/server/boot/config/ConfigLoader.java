@@ -226,7 +226,8 @@ public final class ConfigLoader {
               get(Settings.NODE_DATA_DIR),
               get(Settings.NODE_STOP_TIMEOUT),
               get(Settings.NODE_MAX_FEATURE_LEVEL),
-              get(Settings.NODE_LEADER_PRIORITY)),
+              get(Settings.NODE_LEADER_PRIORITY),
+              get(Settings.NODE_MAX_HEAP)),
           new StoreConfig.Api(get(Settings.API_LISTEN), get(Settings.API_MAX_CONNECTIONS)),
           new StoreConfig.Raft(
               get(Settings.RAFT_LISTEN),

@@ -34,6 +34,7 @@ public final class EffectiveSettings {
     put(Settings.NODE_STOP_TIMEOUT, config.node().stopTimeout());
     put(Settings.NODE_MAX_FEATURE_LEVEL, config.node().maxFeatureLevel());
     put(Settings.NODE_LEADER_PRIORITY, config.node().leaderPriority());
+    put(Settings.NODE_MAX_HEAP, config.node().maxHeapBytes());
     put(Settings.API_LISTEN, config.api().listen());
     put(Settings.API_MAX_CONNECTIONS, config.api().maxConnections());
     put(Settings.RAFT_LISTEN, config.raft().listen());

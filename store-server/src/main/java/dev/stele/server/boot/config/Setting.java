@@ -233,6 +233,15 @@ public final class Setting<T> {
           value -> value >= min && value <= max);
     }
 
+    /** The same, or 0 for a size that the node chooses. */
+    static ValueType<Long> sizeOrZero(long min, long max) {
+      return new Simple<>(
+          "0B, or a size from " + Quantities.printSize(min) + " to " + Quantities.printSize(max),
+          Quantities::size,
+          Quantities::printSize,
+          value -> value == 0 || (value >= min && value <= max));
+    }
+
     /** Whole milliseconds in an inclusive range. */
     static ValueType<Duration> duration(Duration min, Duration max) {
       return new Simple<>(

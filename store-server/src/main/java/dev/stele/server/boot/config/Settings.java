@@ -11,6 +11,7 @@ import static dev.stele.server.boot.config.Setting.ValueTypes.listener;
 import static dev.stele.server.boot.config.Setting.ValueTypes.number;
 import static dev.stele.server.boot.config.Setting.ValueTypes.optionalListener;
 import static dev.stele.server.boot.config.Setting.ValueTypes.size;
+import static dev.stele.server.boot.config.Setting.ValueTypes.sizeOrZero;
 import static dev.stele.server.boot.config.Setting.ValueTypes.text;
 import static dev.stele.server.boot.config.Setting.ValueTypes.word;
 
@@ -42,6 +43,9 @@ public final class Settings {
   private static final long KIB = 1L << 10;
   private static final long MIB = 1L << 20;
   private static final long GIB = 1L << 30;
+
+  static final long MIN_HEAP = 32 * MIB;
+  static final long MAX_HEAP = 1024 * GIB;
 
   private static final String HOST = "([0-9A-Za-z._-]+|\\[[0-9A-Fa-f:.]+])";
   private static final String PORT =
@@ -158,6 +162,15 @@ public final class Settings {
           0,
           "A leader transfers leadership to a voter with a higher priority, once that voter has"
               + " been ready for 10 s. Elections ignore it.");
+
+  static final Setting<Long> NODE_MAX_HEAP =
+      new Setting<>(
+          "node.max-heap",
+          sizeOrZero(MIN_HEAP, MAX_HEAP),
+          0L,
+          "The share of the JVM's heap that the node plans with, for calls, watches and caches."
+              + " 0B: all of it in a server process, and a fifth (at least 96MiB) in an embedded"
+              + " node.");
 
   static final Setting<Endpoint> API_LISTEN =
       new Setting<>(
@@ -617,6 +630,7 @@ public final class Settings {
           NODE_STOP_TIMEOUT,
           NODE_MAX_FEATURE_LEVEL,
           NODE_LEADER_PRIORITY,
+          NODE_MAX_HEAP,
           API_LISTEN,
           API_MAX_CONNECTIONS,
           RAFT_LISTEN,

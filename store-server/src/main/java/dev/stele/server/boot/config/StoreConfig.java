@@ -146,6 +146,39 @@ public record StoreConfig(
     return ConfigLoader.load(ConfigSources.none().withOverrides(overrides)).config();
   }
 
+  /** Returns a copy that plans with the JVM's whole heap, unless {@code node.max-heap} is set. */
+  public StoreConfig withWholeHeap() {
+    long jvm = Runtime.getRuntime().maxMemory();
+    long heap =
+        node.maxHeapBytes() == 0
+            ? Math.max(Settings.MIN_HEAP, Math.min(Settings.MAX_HEAP, jvm))
+            : node.maxHeapBytes();
+    Node sized =
+        new Node(
+            node.id(),
+            node.dataDir(),
+            node.stopTimeout(),
+            node.maxFeatureLevel(),
+            node.leaderPriority(),
+            heap);
+    return new StoreConfig(
+        cluster,
+        sized,
+        api,
+        raft,
+        http,
+        tls,
+        storage,
+        compaction,
+        members,
+        auth,
+        log,
+        etcd,
+        web,
+        trace,
+        relay);
+  }
+
   /** Returns a copy with other listen addresses. */
   public StoreConfig at(Endpoint apiListen, Endpoint httpListen) {
     return new StoreConfig(
@@ -260,20 +293,46 @@ public record StoreConfig(
    * @param maxFeatureLevel the highest feature level that it advertises; 0: the highest that it
    *     supports
    * @param leaderPriority a leader hands over to a ready voter with a higher one
+   * @param maxHeapBytes the node's share of the heap; 0: see {@link #heapBytes}
    */
   public record Node(
-      String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel, int leaderPriority) {
+      String id,
+      Path dataDir,
+      Duration stopTimeout,
+      int maxFeatureLevel,
+      int leaderPriority,
+      long maxHeapBytes) {
+    private static final int DEFAULT_HEAP_SHARE = 5;
+    private static final long SMALLEST_DEFAULT_HEAP_BYTES = 96L << 20;
+
     public Node {
       id = Settings.NODE_ID.require(id);
       dataDir = Settings.NODE_DATA_DIR.require(dataDir);
       stopTimeout = Settings.NODE_STOP_TIMEOUT.require(stopTimeout);
       maxFeatureLevel = Settings.NODE_MAX_FEATURE_LEVEL.require(maxFeatureLevel);
       leaderPriority = Settings.NODE_LEADER_PRIORITY.require(leaderPriority);
+      maxHeapBytes = Settings.NODE_MAX_HEAP.require(maxHeapBytes);
+    }
+
+    /** With the default share of the heap. */
+    public Node(
+        String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel, int leaderPriority) {
+      this(id, dataDir, stopTimeout, maxFeatureLevel, leaderPriority, 0);
     }
 
     /** With the lowest leader priority. */
     public Node(String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel) {
       this(id, dataDir, stopTimeout, maxFeatureLevel, 0);
+    }
+
+    /**
+     * The heap that the node plans with: {@code node.max-heap}, or else a fifth of this JVM's heap
+     * and at least 96 MiB. Never more than the JVM has.
+     */
+    public long heapBytes() {
+      long jvm = Runtime.getRuntime().maxMemory();
+      long modest = Math.max(SMALLEST_DEFAULT_HEAP_BYTES, jvm / DEFAULT_HEAP_SHARE);
+      return Math.min(jvm, maxHeapBytes == 0 ? modest : maxHeapBytes);
     }
 
     /** The highest feature level that the node advertises, from 1. */

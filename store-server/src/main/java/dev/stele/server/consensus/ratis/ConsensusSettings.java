@@ -40,6 +40,7 @@ import java.util.stream.Collectors;
  * @param maxFeatureLevel the highest feature level that this node supports; a new cluster starts at
  *     the leader's value
  * @param tls how peer connections are encrypted
+ * @param heapBytes the node's share of the heap
  */
 public record ConsensusSettings(
     String clusterName,
@@ -57,7 +58,8 @@ public record ConsensusSettings(
     SortedMap<String, KindPolicy> kinds,
     String authMode,
     int maxFeatureLevel,
-    NodeTls tls) {
+    NodeTls tls,
+    long heapBytes) {
   /** The maximum number of nodes in a cluster, including learners. */
   public static final int MAX_NODES = 9;
 
@@ -122,7 +124,8 @@ public record ConsensusSettings(
         Collections.emptySortedMap(),
         "",
         Limits.FEATURE_LEVEL_MAX,
-        NodeTls.OFF);
+        NodeTls.OFF,
+        Runtime.getRuntime().maxMemory());
   }
 
   /** The same with other election timeouts. */
@@ -143,7 +146,8 @@ public record ConsensusSettings(
         kinds,
         authMode,
         maxFeatureLevel,
-        tls);
+        tls,
+        heapBytes);
   }
 
   /** A copy with a different segment size and minimum free disk space. */
@@ -164,7 +168,8 @@ public record ConsensusSettings(
         kinds,
         authMode,
         maxFeatureLevel,
-        tls);
+        tls,
+        heapBytes);
   }
 
   /** A copy with different initial kinds and authorization mode for a new cluster. */
@@ -186,7 +191,8 @@ public record ConsensusSettings(
         newKinds,
         newAuthMode,
         maxFeatureLevel,
-        tls);
+        tls,
+        heapBytes);
   }
 
   /** How a node joined its cluster. */

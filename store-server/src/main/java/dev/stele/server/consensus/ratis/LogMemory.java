@@ -21,10 +21,6 @@ record LogMemory(long heapBytes) {
   /** Measured with Ratis 3.3.0. */
   private static final int INDEX_BYTES_PER_ENTRY = 270;
 
-  static LogMemory ofThisProcess() {
-    return new LogMemory(Runtime.getRuntime().maxMemory());
-  }
-
   /** The size of new segments. Existing ones keep theirs. */
   long segmentBytes(long configured) {
     return Math.min(configured, Math.max(SAFE_SEGMENT_BYTES, heapBytes / SEGMENT_PART_OF_HEAP));

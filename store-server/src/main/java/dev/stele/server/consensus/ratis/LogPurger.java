@@ -63,14 +63,15 @@ final class LogPurger {
 
   private final RaftServer.Division division;
   private final long laggardBytes;
-  private final long laggardEntries = LogMemory.ofThisProcess().laggardEntries();
+  private final long laggardEntries;
   private final CopyHolds holds;
   private long considered = -1;
 
   /**
    * @param laggardBytes bytes of segments retained for lagging nodes
    */
-  LogPurger(RaftServer.Division division, long laggardBytes, CopyHolds holds) {
+  LogPurger(RaftServer.Division division, long laggardBytes, long heapBytes, CopyHolds holds) {
+    this.laggardEntries = new LogMemory(heapBytes).laggardEntries();
     this.division = division;
     this.laggardBytes = laggardBytes;
     this.holds = holds;

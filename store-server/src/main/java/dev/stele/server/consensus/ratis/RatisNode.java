@@ -107,6 +107,7 @@ public final class RatisNode implements EntryLog {
   private final LeaderLog leaders;
   private final CopyHolds holds;
   private final LogPurger purger;
+  private final LogWorkerCheck logWorker = new LogWorkerCheck();
   private final LogFeed feed;
   private final HistoryGuard history;
   private final LeadershipTransfer transfer;
@@ -183,7 +184,7 @@ public final class RatisNode implements EntryLog {
     this.leaders = new LeaderLog(settings.selfId(), status);
     this.cluster =
         new ClusterConfiguration(server, division, client, callIds::incrementAndGet, settings);
-    this.purger = new LogPurger(division, settings.laggardLogBytes(), holds);
+    this.purger = new LogPurger(division, settings.laggardLogBytes(), settings.heapBytes(), holds);
     this.transfer = transfer(ticker);
     this.feed = feed(after);
     this.resigning = Executors.newSingleThreadExecutor(WorkerThread.named("stele-resign"));
@@ -421,6 +422,7 @@ public final class RatisNode implements EntryLog {
     if (!started || closing || closedItself()) {
       return;
     }
+    logWorker.run(memberId);
     denied.refresh();
     status.sampleContact();
     if (status.leaderReady()) {
@@ -554,7 +556,11 @@ public final class RatisNode implements EntryLog {
     // Ratis waits here for its own threads, and one of them may be stuck in a failing disk.
     Thread closer = new Thread(closed, "stele-raft-close-" + server.getId());
     closer.setDaemon(true);
-    closer.start();
+    try {
+      closer.start();
+    } catch (OutOfMemoryError noThread) {
+      closed.run();
+    }
     try {
       closed.get(CLOSE_SECONDS, TimeUnit.SECONDS);
     } catch (InterruptedException e) {

@@ -94,12 +94,12 @@ final class RatisProperties {
   }
 
   private static void segments(RaftProperties properties, ConsensusSettings settings) {
-    LogMemory memory = LogMemory.ofThisProcess();
+    LogMemory memory = new LogMemory(settings.heapBytes());
     SizeInBytes segment = SizeInBytes.valueOf(memory.segmentBytes(settings.segmentBytes()));
     if (segment.getSize() < settings.segmentBytes()) {
       LOG.warn(
           "raft.segment-size is {} MiB, which is too large for a heap of {} MiB: using {} MiB."
-              + " Lower the setting or raise STELE_SERVER_HEAP",
+              + " Lower the setting or raise STELE_SERVER_HEAP or node.max-heap",
           settings.segmentBytes() >> 20,
           memory.heapBytes() >> 20,
           segment.getSize() >> 20);

@@ -107,7 +107,7 @@ public final class RocksDatabase implements AutoCloseable {
    *     more families
    */
   public static RocksDatabase open(Path directory, StorageSettings settings) {
-    RocksDB.loadLibrary();
+    NativeLibrary.load();
     try {
       Files.createDirectories(directory);
       refuseStrangeFamilies(directory);

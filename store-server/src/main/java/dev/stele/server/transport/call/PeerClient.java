@@ -322,10 +322,15 @@ public final class PeerClient implements AutoCloseable {
     return headers;
   }
 
-  /** Repeats a client's call at {@code node}. The future completes whatever the outcome. */
-  public CompletableFuture<Void> repeat(Call call, NodeAddress node) {
+  /**
+   * Repeats a client's call at {@code node}. The future completes whatever the outcome, and after
+   * {@code patience} at the latest.
+   */
+  public CompletableFuture<Void> repeat(Call call, NodeAddress node, Duration patience) {
     reconnect(node);
-    return call.request().forward(call, node).thenAccept(outcome -> {});
+    CompletableFuture<Void> done = call.request().forward(call, node).thenAccept(outcome -> {});
+    later(() -> done.complete(null), patience);
+    return done;
   }
 
   /** Starts a stream of lease renewals to {@code leader}, under this node's identity. */

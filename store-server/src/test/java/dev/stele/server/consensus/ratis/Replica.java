@@ -66,7 +66,12 @@ public final class Replica {
             ConsensusSettings.of(
                 "c", "self", List.of(new NodeAddress("self", "h:1", "h:2")), logDirectory));
     machine.reinitialize();
-    retention = new LogPurger(log.division(), Long.MAX_VALUE, new CopyHolds(Ticker.SYSTEM));
+    retention =
+        new LogPurger(
+            log.division(),
+            Long.MAX_VALUE,
+            Runtime.getRuntime().maxMemory(),
+            new CopyHolds(Ticker.SYSTEM));
   }
 
   /** The first entry that the log still has. */

@@ -5,6 +5,7 @@ import dev.stele.proto.etcd.Member;
 import dev.stele.proto.peer.v1.EtcdRosterGrpc;
 import dev.stele.proto.peer.v1.EtcdRosterRequest;
 import dev.stele.proto.peer.v1.EtcdRosterResponse;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
@@ -22,7 +23,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,8 +55,7 @@ public final class MemberReconciler {
     this.peers = peers;
     this.members = members;
     this.facts = new MemberFacts(context);
-    long millis = INTERVAL.toMillis();
-    ticks = timer.scheduleWithFixedDelay(this::tick, millis, millis, TimeUnit.MILLISECONDS);
+    ticks = WorkerThread.repeat(timer, INTERVAL, INTERVAL, this::tick);
   }
 
   public void close() {
