@@ -2,7 +2,7 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!--
   Versions and build rules, once. The modules' own poms name no version.
-  Projects import dev.stele:stele-bom. This one works as a bill of materials too, with the libraries that nodes were tested with.
+  Projects import dev.stele:stele-bom. Importing this one would also override their versions of other libraries.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
@@ -37,6 +37,7 @@
     <module>snapshot/tls</module>
     <module>snapshot</module>
     <module>store-server</module>
+    <module>store-server/embedded</module>
     <module>store-server/testing</module>
     <module>store-client</module>
     <module>store-client/bom</module>
@@ -194,6 +195,11 @@
       <dependency>
         <groupId>dev.stele</groupId>
         <artifactId>stele-server</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.stele</groupId>
+        <artifactId>stele-embedded</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

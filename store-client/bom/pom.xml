@@ -46,6 +46,11 @@
       </dependency>
       <dependency>
         <groupId>dev.stele</groupId>
+        <artifactId>stele-embedded</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.stele</groupId>
         <artifactId>stele-testing</artifactId>
         <version>${project.version}</version>
       </dependency>

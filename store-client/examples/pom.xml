@@ -34,7 +34,7 @@
       <artifactId>jackson-databind</artifactId>
     </dependency>
 
-    <!-- Your project needs only stele-testing. It contains the server once it is packaged, which `mvn test` does not do. -->
+    <!-- Your project needs only stele-testing. It brings the server once it is packaged, which `mvn test` does not do. -->
     <dependency>
       <groupId>dev.stele</groupId>
       <artifactId>stele-server</artifactId>

@@ -10,13 +10,13 @@ import org.junit.platform.launcher.LauncherSessionListener;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the node libraries that bypass this jar's own SLF4J to errors: gRPC, which uses
+ * Limits the node libraries that bypass the SLF4J inside stele-embedded to errors: gRPC, which uses
  * java.util.logging, Ratis's Netty, and a stele-server earlier on the class path. JUnit finds it
  * automatically. A level that the project configures is kept.
  */
 public final class QuietLogs implements LauncherSessionListener {
   private static final List<String> NODES =
-      List.of("dev.stele.server", "org.apache.ratis", "io.grpc", "dev.stele.testing.inside");
+      List.of("dev.stele.server", "org.apache.ratis", "io.grpc", "dev.stele.embedded.inside");
 
   /** Held, because the log manager forgets a logger that nobody holds, and its level with it. */
   private final List<Logger> loggers = NODES.stream().map(Logger::getLogger).toList();

@@ -4,6 +4,7 @@ package dev.stele.testing;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.boot.StoreServer;
 import dev.stele.server.testing.LocalCluster;
 import java.io.File;
 import java.net.URI;
@@ -26,23 +27,32 @@ import org.junit.jupiter.api.io.TempDir;
 final class IsolationIT {
   private static final String DONE = "the cluster survived its leader";
 
-  private static Path jarOf(String type) throws Exception {
+  static Path jarOf(String type) throws Exception {
     Class<?> loaded = Class.forName(type, false, IsolationIT.class.getClassLoader());
     return Path.of(loaded.getProtectionDomain().getCodeSource().getLocation().toURI());
   }
 
-  @Test
-  void everyClassAndServiceInTheJarHasOurPrefix() throws Exception {
-    try (JarFile jar = new JarFile(jarOf(QuietLogs.class.getName()).toFile())) {
-      List<String> names = jar.stream().map(ZipEntry::getName).toList();
-      assertThat(names.stream().filter(name -> name.endsWith(".class")))
-          .contains("dev/stele/server/testing/StoreExtension.class")
-          .filteredOn(name -> !name.matches("dev/stele/(server|testing)/.*"))
-          .as("classes without a relocation in store-server/testing/pom.xml")
-          .isEmpty();
-      assertThat(names.stream().filter(name -> name.matches("META-INF/services/(?!dev.stele).+")))
-          .containsExactly("META-INF/services/org.junit.platform.launcher.LauncherSessionListener");
+  private static List<String> entries(String type) throws Exception {
+    try (JarFile jar = new JarFile(jarOf(type).toFile())) {
+      return jar.stream().map(ZipEntry::getName).toList();
     }
+  }
+
+  @Test
+  void everyClassAndServiceOfTheNodeHasOurPrefix() throws Exception {
+    List<String> names = entries(StoreServer.class.getName());
+    assertThat(names.stream().filter(name -> name.endsWith(".class")))
+        .filteredOn(name -> !name.matches("dev/stele/(server/(?!testing)|embedded/).*"))
+        .as("classes without a relocation in store-server/embedded/pom.xml")
+        .isEmpty();
+    assertThat(names).noneMatch(name -> name.matches("META-INF/services/(?!dev.stele).+"));
+  }
+
+  @Test
+  void thisJarHasOnlyTheClusters() throws Exception {
+    assertThat(entries(QuietLogs.class.getName()).stream().filter(name -> name.endsWith(".class")))
+        .contains("dev/stele/server/testing/StoreExtension.class")
+        .allMatch(name -> name.matches("dev/stele/(server/)?testing/[^/]*"));
   }
 
   @Test
@@ -52,6 +62,7 @@ final class IsolationIT {
     for (String type :
         List.of(
             QuietLogs.class.getName(),
+            StoreServer.class.getName(),
             "dev.stele.snapshot.SnapshotReader",
             "dev.stele.tls.TlsFiles",
             "com.github.luben.zstd.Zstd",

@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.testing.logging;
+package dev.stele.embedded.logging;
 
 import java.lang.System.Logger.Level;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.ILoggerFactory;
 import org.slf4j.IMarkerFactory;
 import org.slf4j.Marker;
+import org.slf4j.event.KeyValuePair;
+import org.slf4j.event.LoggingEvent;
 import org.slf4j.helpers.BasicMarkerFactory;
 import org.slf4j.helpers.LegacyAbstractLogger;
 import org.slf4j.helpers.MessageFormatter;
 import org.slf4j.helpers.NOPLogger;
 import org.slf4j.helpers.NOPMDCAdapter;
+import org.slf4j.spi.LoggingEventAware;
 import org.slf4j.spi.MDCAdapter;
 import org.slf4j.spi.SLF4JServiceProvider;
 
 /** The provider of the relocated SLF4J that nodes log to. It forwards to the application's. */
 public final class NodeLogging implements SLF4JServiceProvider {
   /** The prefix of relocated packages. Loggers keep their original names. */
-  private static final String RELOCATED = "dev.stele.testing.inside.";
+  private static final String RELOCATED = "dev.stele.embedded.inside.";
 
   @Override
   public ILoggerFactory getLoggerFactory() {
@@ -47,7 +50,8 @@ public final class NodeLogging implements SLF4JServiceProvider {
   @Override
   public void initialize() {}
 
-  private static final class ForwardingLogger extends LegacyAbstractLogger {
+  private static final class ForwardingLogger extends LegacyAbstractLogger
+      implements LoggingEventAware {
     private static final long serialVersionUID = 1;
 
     private final transient ApplicationLogger target;
@@ -94,9 +98,28 @@ public final class NodeLogging implements SLF4JServiceProvider {
         String pattern,
         Object @Nullable [] arguments,
         @Nullable Throwable cause) {
-      Level same =
-          level == org.slf4j.event.Level.WARN ? Level.WARNING : Level.valueOf(level.name());
-      target.log(same, MessageFormatter.basicArrayFormat(pattern, arguments), cause);
+      target.log(same(level), MessageFormatter.basicArrayFormat(pattern, arguments), cause);
+    }
+
+    /** The fields follow the message as text, because most log patterns would drop them. */
+    @Override
+    public void log(LoggingEvent event) {
+      StringBuilder line =
+          new StringBuilder(
+              String.valueOf(
+                  MessageFormatter.basicArrayFormat(event.getMessage(), event.getArgumentArray())));
+      if (event.getKeyValuePairs() != null) {
+        for (KeyValuePair field : event.getKeyValuePairs()) {
+          String value = String.valueOf(field.value);
+          String quote = value.isEmpty() || value.contains(" ") ? "\"" : "";
+          line.append(' ').append(field.key).append('=').append(quote).append(value).append(quote);
+        }
+      }
+      target.log(same(event.getLevel()), line.toString(), event.getThrowable());
+    }
+
+    private static Level same(org.slf4j.event.Level level) {
+      return level == org.slf4j.event.Level.WARN ? Level.WARNING : Level.valueOf(level.name());
     }
   }
 }

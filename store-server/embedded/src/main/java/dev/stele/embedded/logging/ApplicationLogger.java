@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.testing.logging;
+package dev.stele.embedded.logging;
 
 import java.lang.System.Logger.Level;
 import org.jspecify.annotations.Nullable;
@@ -7,9 +7,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A logger of the application's SLF4J, 1.7 or 2, that passes on only errors unless the application
- * configures a level for it. It decides for each message, because Spring Boot resets all levels
- * whenever a context starts.
+ * A logger of the application's SLF4J, 1.7 or 2. Unless the application configures a level for it,
+ * it passes on only warnings and errors of libraries, and only errors where stele-testing is on the
+ * class path. It decides for each message, because Spring Boot resets all levels whenever a context
+ * starts.
  *
  * <p>The build copies this class into the jar without relocating it, so it has no SLF4J type in its
  * signatures and no nested class.
@@ -17,14 +18,27 @@ import org.slf4j.LoggerFactory;
 final class ApplicationLogger {
   private static final String LOGBACK = "ch.qos.logback.classic.Logger";
 
+  private static final boolean IN_TEST =
+      ApplicationLogger.class.getResource("/dev/stele/testing/QuietLogs.class") != null;
+
+  /** Logs a stack trace for a startup failure, which is then thrown anyway. */
+  private static final String STARTS = "org.apache.ratis.util.LifeCycle";
+
   private final Logger logger;
+  private final Level lowest;
 
   ApplicationLogger(String name) {
     logger = LoggerFactory.getLogger(name);
+    if (IN_TEST || name.equals(STARTS)) {
+      lowest = Level.ERROR;
+    } else {
+      lowest = name.startsWith("dev.stele.") ? Level.ALL : Level.WARNING;
+    }
   }
 
   boolean isEnabled(Level level) {
-    return isEnabled(logger, level) && (level == Level.ERROR || isConfigured(level));
+    return isEnabled(logger, level)
+        && (level.getSeverity() >= lowest.getSeverity() || isConfigured(level));
   }
 
   private static boolean isEnabled(Logger logger, Level level) {

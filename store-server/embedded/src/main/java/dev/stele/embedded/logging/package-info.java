@@ -2,6 +2,6 @@
 
 /** Internal: connects the SLF4J inside this jar to the application's. */
 @NullMarked
-package dev.stele.testing.logging;
+package dev.stele.embedded.logging;
 
 import org.jspecify.annotations.NullMarked;
