@@ -17,7 +17,7 @@
 
   <artifactId>stele-spring-boot-starter</artifactId>
   <name>Stele: Spring Boot starter</name>
-  <description>Auto-configuration of the Stele client, controllers and electors for Spring Boot 3.5 and 4.</description>
+  <description>Auto-configuration of the Stele client, controllers, electors and an embedded node for Spring Boot 3.5 and 4.</description>
 
   <properties>
     <automatic.module.name>dev.stele.spring</automatic.module.name>
@@ -65,7 +65,8 @@
       <scope>provided</scope>
     </dependency>
 
-    <!-- For @AutoConfigureStele. stele-testing contains the server only once it is packaged, so the compiler gets both. -->
+    <!-- For @AutoConfigureStele, and for stele-embedded, which an application adds itself. Both contain the server only once they
+         are packaged, so the compiler gets stele-server too. -->
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-test</artifactId>

@@ -21,8 +21,23 @@
       <outputDirectory>.</outputDirectory>
       <includes>
         <include>LICENSE</include>
+        <!-- The manual, and the pages that it links to. -->
+        <include>*.md</include>
+        <include>docs/**</include>
       </includes>
       <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
+      <directory>${project.basedir}/../..</directory>
+      <outputDirectory>.</outputDirectory>
+      <includes>
+        <include>store-client/examples/src/main/**</include>
+        <include>store-client/examples/embedded/*.*</include>
+        <include>store-client/examples/embedded/src/**</include>
+      </includes>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
       <directory>${project.basedir}/src/main/notices</directory>

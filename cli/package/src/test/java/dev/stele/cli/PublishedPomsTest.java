@@ -56,6 +56,18 @@ final class PublishedPomsTest {
   }
 
   @Test
+  void theEmbeddingExampleAndGuideNameTheCurrentVersions() throws Exception {
+    Document root = pom("");
+    Document example = pom("store-client/examples/embedded");
+    assertThat(texts(example, "//stele.version")).isEqualTo(texts(root, "/project/version"));
+    assertThat(texts(example, "//spring-boot.version"))
+        .isEqualTo(texts(root, "//spring-boot.version"));
+    List<String> rocksDb = texts(root, "//rocksdb.version");
+    assertThat(texts(example, "//dependency[artifactId='rocksdbjni']/version")).isEqualTo(rocksDb);
+    assertThat(ROOT.resolve("docs/guides/embedding.md")).content().contains(rocksDb.get(0));
+  }
+
+  @Test
   void publishedPomsHaveDescriptiveMetadata() throws Exception {
     for (String module : texts(pom(""), "/project/modules/module")) {
       Document pom = pom(module);

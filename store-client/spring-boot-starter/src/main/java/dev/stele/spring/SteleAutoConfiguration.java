@@ -20,7 +20,7 @@ import org.springframework.context.annotation.Configuration;
 @ConditionalOnProperty(name = "stele.enabled", matchIfMissing = true)
 @EnableConfigurationProperties(SteleProperties.class)
 public class SteleAutoConfiguration {
-  private static final String HEALTH_ENABLED =
+  static final String HEALTH_ENABLED =
       "${management.health.stele.enabled:${management.health.defaults.enabled:true}}";
 
   @Bean

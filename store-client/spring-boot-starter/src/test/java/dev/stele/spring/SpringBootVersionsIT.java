@@ -16,6 +16,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -25,10 +27,12 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Builds src/test/application outside this tree against the packaged jars, runs its tests, and then
- * runs its repackaged jar. Downloads what the local Maven repository lacks.
+ * runs its repackaged jar. Does the same with the embedding example. Downloads what the local Maven
+ * repository lacks.
  */
 @Tag("long")
 final class SpringBootVersionsIT {
@@ -45,6 +49,7 @@ final class SpringBootVersionsIT {
           "stele-snapshot", "snapshot",
           "stele-tls", "snapshot/tls",
           "stele-client", "store-client",
+          "stele-embedded", "store-server/embedded",
           "stele-testing", "store-server/testing",
           "stele-spring-boot-starter", "store-client/spring-boot-starter");
 
@@ -76,7 +81,8 @@ final class SpringBootVersionsIT {
   })
   void anApplicationPassesItsTestsAndRunsAsAJar(
       String boot, String protobuf, String grpc, String web) throws Exception {
-    copyApplication(
+    copy(
+        Path.of("src/test/application"),
         Map.of(
             "BOOT",
             System.getProperty(boot),
@@ -132,10 +138,23 @@ final class SpringBootVersionsIT {
     }
   }
 
-  private void copyApplication(Map<String, String> versions) throws IOException {
-    Path source = Path.of("src/test/application");
+  @ParameterizedTest
+  @ValueSource(strings = {"spring-boot.version", "spring-boot-4.version"})
+  void threeInstancesOfTheEmbeddingExampleLoseNothing(String boot) throws Exception {
+    copy(ROOT.resolve("store-client/examples/embedded"), Map.of());
+    build("-Dspring-boot.version=" + System.getProperty(boot), "-Dstele.version=" + VERSION);
+    try (ExampleCluster cluster = new ExampleCluster(project)) {
+      cluster.survivesRestartsAndAKill();
+    }
+  }
+
+  private void copy(Path source, Map<String, String> versions) throws IOException {
     try (Stream<Path> files = Files.walk(source)) {
-      for (Path file : files.filter(Files::isRegularFile).toList()) {
+      for (Path file :
+          files
+              .filter(Files::isRegularFile)
+              .filter(it -> !it.startsWith(source.resolve("target")))
+              .toList()) {
         String text = Files.readString(file);
         for (Map.Entry<String, String> version : versions.entrySet()) {
           text = text.replace(version.getKey() + "_VERSION", version.getValue());
@@ -147,7 +166,7 @@ final class SpringBootVersionsIT {
     }
   }
 
-  private String build() throws IOException, InterruptedException {
+  private String build(String... options) throws IOException, InterruptedException {
     String own =
         "<id>own</id><releases><checksumPolicy>ignore</checksumPolicy></releases><url>"
             + Path.of(System.getProperty("local.repository")).toUri()
@@ -164,16 +183,11 @@ final class SpringBootVersionsIT {
         </profile></profiles></settings>
         """
             .formatted(own));
-    Process maven =
-        start(
-            "mvn",
-            "-B",
-            "-ntp",
-            "-gs",
-            "settings.xml",
-            "-Dmaven.repo.local=" + repository,
-            "-DargLine=" + QUICK_JVM,
-            "package");
+    List<String> command =
+        new ArrayList<>(List.of("mvn", "-B", "-ntp", "-gs", "settings.xml", "package"));
+    command.addAll(List.of("-Dmaven.repo.local=" + repository, "-DargLine=" + QUICK_JVM));
+    command.addAll(List.of(options));
+    Process maven = start(command.toArray(String[]::new));
     try {
       assertThat(maven.waitFor(15, TimeUnit.MINUTES)).isTrue();
       assertThat(maven.exitValue()).as(output()).isZero();

@@ -40,7 +40,12 @@ record TestCluster(int nodes, Map<String, String> settings) implements ContextCu
         .getPropertySources()
         .addFirst(
             new MapPropertySource(
-                BEAN, Map.of("stele.endpoints", String.join(",", cluster.endpoints()))));
+                BEAN,
+                Map.of(
+                    "stele.endpoints",
+                    String.join(",", cluster.endpoints()),
+                    "stele.embedded.enabled",
+                    "false")));
   }
 
   static final class Factory implements ContextCustomizerFactory {

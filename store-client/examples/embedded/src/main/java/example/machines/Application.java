@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package example.machines;
+
+import dev.stele.client.Calls;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.OutcomeUnknownException;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.kind.KindPolicy;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.boot.ApplicationRunner;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.annotation.Bean;
+
+/** A small control plane. Its three instances are also the three nodes of its store. */
+@SpringBootApplication
+public class Application {
+  private static final Logger LOG = LoggerFactory.getLogger(Application.class);
+
+  public static void main(String[] arguments) {
+    SpringApplication.run(Application.class, arguments);
+  }
+
+  /** Spring reports the application as ready only once this has returned. */
+  @Bean
+  ApplicationRunner declareKinds(StoreClient store) {
+    return arguments -> {
+      while (true) {
+        try {
+          Calls.await(store.facts().declare(Machine.KIND, KindPolicy.json()));
+          Calls.await(store.facts().declare(Machine.Status.KIND, KindPolicy.json()));
+          return;
+        } catch (UnavailableException | OutcomeUnknownException noQuorum) {
+          LOG.info("waiting for the other instances: {}", noQuorum.getMessage());
+        }
+      }
+    };
+  }
+}

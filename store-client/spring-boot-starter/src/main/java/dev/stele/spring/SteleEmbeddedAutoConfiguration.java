@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import dev.stele.client.StoreClient;
+import dev.stele.server.boot.NodeMeters;
+import dev.stele.server.boot.config.ConfigBuilder;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.NodeAddress;
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.boot.autoconfigure.AbstractDependsOnBeanFactoryPostProcessor;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.Ordered;
+import org.springframework.core.annotation.Order;
+import org.springframework.core.env.Environment;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+
+/** Runs a node if {@code stele.embedded.*} is set, and connects the client to its cluster. */
+@AutoConfiguration
+@ConditionalOnProperty(
+    name = {"stele.enabled", "stele.embedded.enabled"},
+    matchIfMissing = true)
+@Conditional(SteleEmbeddedAutoConfiguration.AnyPropertyIsSet.class)
+@EnableConfigurationProperties(SteleEmbeddedProperties.class)
+public class SteleEmbeddedAutoConfiguration {
+  private static final String SERVER = "dev.stele.server.boot.StoreServer";
+
+  static final class AnyPropertyIsSet implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return Binder.get(context.getEnvironment())
+          .bind("stele.embedded", Bindable.mapOf(String.class, Object.class))
+          .isBound();
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnMissingClass(SERVER)
+  static class MissingDependency {
+    MissingDependency() {
+      throw new IllegalStateException(
+          "stele.embedded.* is set, but the application has no node to run: add the dependency"
+              + " dev.stele:stele-embedded");
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = SERVER)
+  static class Node {
+    @Bean
+    SteleNode steleNode(SteleEmbeddedProperties properties) {
+      ConfigBuilder config = StoreConfig.builder().ports(7400);
+      properties.nodeSettings().forEach(config::set);
+      return new SteleNode(config.build(), properties.restart());
+    }
+
+    /** So that every client, also one of the application, closes while the node still runs. */
+    @Bean
+    static BeanFactoryPostProcessor steleClientsDependOnTheNode() {
+      return new AbstractDependsOnBeanFactoryPostProcessor(StoreClient.class, "steleNode") {};
+    }
+
+    /** First, so that the application's customizers can override it. */
+    @Bean
+    @Order(Ordered.HIGHEST_PRECEDENCE)
+    SteleClientCustomizer steleEmbeddedCluster(
+        SteleNode node, SteleProperties properties, Environment environment) {
+      StoreConfig config = node.server().config();
+      boolean hasEndpoints =
+          Binder.get(environment).bind("stele.endpoints", Bindable.listOf(String.class)).isBound();
+      return client -> {
+        if (!hasEndpoints) {
+          client.endpoints(
+              Stream.concat(Stream.of(config.address()), config.cluster().nodes().stream())
+                  .map(NodeAddress::api)
+                  .distinct()
+                  .toList());
+          // The JVM's proxy is for the application's calls to the outside.
+          client.useProxy(false);
+        }
+        StoreConfig.Tls tls = config.tls();
+        if (properties.tls().ca() == null && !tls.cert().isEmpty()) {
+          client.tls(Path.of(tls.ca()), Path.of(tls.cert()), Path.of(tls.key()));
+        }
+      };
+    }
+
+    private static SteleHealth health(SteleNode node) {
+      Optional<String> problem = node.whyNotReady();
+      Leadership.Standing standing = node.server().leadership().standing();
+      Map<String, Object> details = new LinkedHashMap<>();
+      details.put("node", node.server().nodeId());
+      details.put("role", standing.role().name());
+      standing.leader().ifPresent(leader -> details.put("leader", leader));
+      details.put("revision", node.server().revision());
+      details.put("restarts", node.restarts());
+      problem.ifPresent(why -> details.put("problem", why));
+      return new SteleHealth(problem.isEmpty(), details);
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterBinder.class)
+    static class Metrics {
+      @Bean
+      MeterBinder steleNodeMeters(SteleNode node) {
+        return registry -> {
+          node.observe(server -> new NodeMeters(server).bindTo(registry));
+          Gauge.builder("stele.embedded.ready", node, it -> it.whyNotReady().isEmpty() ? 1 : 0)
+              .description("1 while the embedded node is ready")
+              .register(registry);
+          FunctionCounter.builder("stele.embedded.restarts", node, SteleNode::restarts)
+              .description("Restarts of the embedded node after a fatal error")
+              .register(registry);
+        };
+      }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+    @ConditionalOnExpression(SteleAutoConfiguration.HEALTH_ENABLED)
+    static class Boot3Health {
+      @Bean
+      @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
+      org.springframework.boot.actuate.health.HealthIndicator steleNodeHealthIndicator(
+          SteleNode node) {
+        return () -> {
+          SteleHealth health = health(node);
+          return org.springframework.boot.actuate.health.Health.status(health.up() ? "UP" : "DOWN")
+              .withDetails(health.details())
+              .build();
+        };
+      }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
+    @ConditionalOnExpression(SteleAutoConfiguration.HEALTH_ENABLED)
+    static class Boot4Health {
+      @Bean
+      @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
+      org.springframework.boot.health.contributor.HealthIndicator steleNodeHealthIndicator(
+          SteleNode node) {
+        return () -> {
+          SteleHealth health = health(node);
+          return org.springframework.boot.health.contributor.Health.status(
+                  health.up() ? "UP" : "DOWN")
+              .withDetails(health.details())
+              .build();
+        };
+      }
+    }
+  }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.StoreConfig;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The application's embedded node. It starts before the client and stops after it, and restarts
+ * after a fatal error, as a service manager would restart a server process. Thread-safe.
+ */
+public final class SteleNode implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
+
+  private static final long FIRST_PAUSE_MILLIS = 1_000;
+  private static final long LONGEST_PAUSE_MILLIS = 30_000;
+
+  /** After a node has run for this long, the backoff starts over. */
+  private static final Duration STABLE = Duration.ofMinutes(1);
+
+  private final StoreConfig config;
+  private final List<Consumer<StoreServer>> observers = new ArrayList<>();
+  private final CountDownLatch closed = new CountDownLatch(1);
+  private volatile StoreServer server;
+  private volatile @Nullable String restartFailure;
+  private final AtomicInteger restarts = new AtomicInteger();
+
+  /** Returns once the node listens. It does not wait for the other instances. */
+  SteleNode(StoreConfig config, boolean restart) {
+    this.config = config;
+    server = StoreServer.start(config);
+    if (restart) {
+      Thread keeper = new Thread(this::keepRunning, "stele-restart");
+      // An application without a web server would exit while its node is down.
+      keeper.setDaemon(false);
+      keeper.start();
+    }
+  }
+
+  /** The current node. It is another object after each restart. */
+  public StoreServer server() {
+    return server;
+  }
+
+  /** How often the node has restarted after a fatal error. */
+  public int restarts() {
+    return restarts.get();
+  }
+
+  /** Why the node is not ready; empty if it is. */
+  public Optional<String> whyNotReady() {
+    String failure = restartFailure;
+    return failure != null ? Optional.of(failure) : server.whyNotReady();
+  }
+
+  /** Passes the current node to {@code observer}, and the new one after each restart. */
+  synchronized void observe(Consumer<StoreServer> observer) {
+    observers.add(observer);
+    observer.accept(server);
+  }
+
+  private void keepRunning() {
+    long pauseMillis = FIRST_PAUSE_MILLIS;
+    while (true) {
+      try {
+        long sinceNanos = System.nanoTime();
+        server.awaitStopped();
+        if (System.nanoTime() - sinceNanos > STABLE.toNanos()) {
+          pauseMillis = FIRST_PAUSE_MILLIS;
+        }
+        if (server.fault().isEmpty() || closed.await(pauseMillis, TimeUnit.MILLISECONDS)) {
+          return;
+        }
+        pauseMillis = Math.min(LONGEST_PAUSE_MILLIS, 2 * pauseMillis);
+        restart();
+      } catch (InterruptedException e) {
+        return;
+      } catch (OutOfMemoryError e) {
+        // The application has filled the heap. Try again.
+        LockSupport.parkNanos(FIRST_PAUSE_MILLIS * 1_000_000);
+      }
+    }
+  }
+
+  private synchronized void restart() {
+    if (closed.getCount() == 0) {
+      return;
+    }
+    try {
+      server = StoreServer.start(config);
+    } catch (RuntimeException | LinkageError e) {
+      restartFailure = "the node cannot restart: " + e.getMessage();
+      LOG.error("cannot restart the embedded Stele node, and will try again", e);
+      return;
+    }
+    restartFailure = null;
+    restarts.incrementAndGet();
+    LOG.warn("restarted the embedded Stele node after a fatal error");
+    observers.forEach(observer -> observer.accept(server));
+  }
+
+  /** Transfers leadership, waits for requests in flight, and stops the node. */
+  @Override
+  public synchronized void close() {
+    closed.countDown();
+    server.close();
+  }
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.DesiredState;
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.testing.FreePorts;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.actuate.health.Status;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.FilteredClassLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+
+/** {@code stele.embedded.*} with one node. SpringBootVersionsIT runs three. */
+final class EmbeddedNodeIT {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  @TempDir private Path data;
+
+  private final ApplicationContextRunner runner =
+      new ApplicationContextRunner()
+          .withConfiguration(
+              AutoConfigurations.of(
+                  SteleAutoConfiguration.class, SteleEmbeddedAutoConfiguration.class));
+
+  private ApplicationContextRunner node() {
+    int port = FreePorts.findRow(3);
+    return runner.withPropertyValues(
+        "stele.request-timeout=60s",
+        "stele.embedded.data-dir=" + data,
+        "stele.embedded.node-id=own",
+        "stele.embedded.nodes=own=127.0.0.1:" + port + "/127.0.0.1:" + (port + 1),
+        "stele.embedded.max-heap=90MB",
+        "stele.embedded.settings.raft.min-free-space=0B",
+        "stele.embedded.settings.storage.reserve=0B");
+  }
+
+  private static void assertRefused(ApplicationContextRunner application, String message) {
+    application.run(context -> assertThat(context).getFailure().hasStackTraceContaining(message));
+  }
+
+  @Test
+  void runsNoNodeUnlessConfiguredTo() {
+    runner.run(context -> assertThat(context).hasNotFailed().doesNotHaveBean(SteleNode.class));
+    node()
+        .withPropertyValues("stele.embedded.enabled=false")
+        .run(context -> assertThat(context).hasNotFailed().doesNotHaveBean(SteleNode.class));
+  }
+
+  @Test
+  void aMistakeFailsTheStartWithItsCause() {
+    assertRefused(runner.withPropertyValues("stele.embedded.node-id=a"), "stele.embedded.data-dir");
+    assertRefused(node().withPropertyValues("stele.embedded.secert=x"), "stele.embedded.secert");
+    assertRefused(node().withPropertyValues("stele.embedded.node-id=other"), "cluster.nodes");
+    assertRefused(node().withPropertyValues("stele.embedded.settings.no.key=1"), "no.key");
+    assertRefused(
+        node().withClassLoader(new FilteredClassLoader("dev.stele.server")),
+        "dev.stele:stele-embedded");
+    assertThat(data).isEmptyDirectory();
+  }
+
+  @Test
+  @Tag("ci")
+  void theNodeServesTheClientRestartsAfterAFaultAndStopsWithTheContext() {
+    MeterRegistry registry = new SimpleMeterRegistry();
+    AtomicReference<StoreServer> last = new AtomicReference<>();
+    node()
+        .run(
+            context -> {
+              context.getBean("steleNodeMeters", MeterBinder.class).bindTo(registry);
+              StoreClient client = context.getBean(StoreClient.class);
+              client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
+
+              SteleNode node = context.getBean(SteleNode.class);
+              Thread thread = threadNamed("stele-supervisor-own");
+              thread
+                  .getUncaughtExceptionHandler()
+                  .uncaughtException(thread, new StackOverflowError());
+              await().atMost(TIMEOUT).until(() -> node.restarts() == 1);
+
+              assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();
+              HealthIndicator health =
+                  context.getBean("steleNodeHealthIndicator", HealthIndicator.class);
+              await().atMost(TIMEOUT).until(() -> health.health().getStatus().equals(Status.UP));
+              assertThat(registry.get("stele.embedded.restarts").functionCounter().count()).isOne();
+              assertThat(
+                      registry
+                          .get("stele.memory.limit.bytes")
+                          .tag("pool", "clients")
+                          .gauge()
+                          .value())
+                  .isEqualTo(30 << 20);
+              last.set(node.server());
+            });
+    assertThat(last.get().whenStopped().toCompletableFuture().getNow(null)).isEmpty();
+  }
+
+  private static Thread threadNamed(String name) {
+    return Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().equals(name))
+        .findAny()
+        .orElseThrow();
+  }
+}
