@@ -10,11 +10,15 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.logging.LogManager;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The threads of one node. A thread joins its creator's group, and a node opens on a thread of this
  * one. So it also has the threads that Ratis and Netty start, and learns of every death among them.
+ *
+ * <p>Before Java 19 the parent holds this group forever. It is not destroyed, because a shutdown
+ * hook or a thread pool that a library created in it could then never start.
  */
 final class NodeThreads extends ThreadGroup {
   private static final Duration END_TIMEOUT = Duration.ofSeconds(3);
@@ -34,6 +38,9 @@ final class NodeThreads extends ThreadGroup {
     super(applicationGroup(), "stele-" + nodeId);
     ownNames = new String[] {"stele-", nodeId + "@", nodeId + "-", "JvmPauseMonitor"};
     this.deaths = deaths;
+    // gRPC would initialize it on a thread of the node, and its shutdown hook would hold this
+    // group.
+    LogManager unused = LogManager.getLogManager();
   }
 
   /** The caller's group, unless a thread of another node is starting this one. */
@@ -51,7 +58,6 @@ final class NodeThreads extends ThreadGroup {
   Thread newThread(String name, Runnable task) {
     Thread thread = new Thread(this, task, name, 0, false);
     thread.setDaemon(true);
-    thread.setPriority(Thread.NORM_PRIORITY);
     thread.setContextClassLoader(NodeThreads.class.getClassLoader());
     return thread;
   }
@@ -129,17 +135,5 @@ final class NodeThreads extends ThreadGroup {
     return Arrays.stream(threads, 0, enumerate(threads))
         .filter(thread -> !thread.equals(Thread.currentThread()))
         .toList();
-  }
-
-  /** Before Java 19, the parent would hold this group, and so its class loader, forever. */
-  @SuppressWarnings("removal")
-  void release() {
-    try {
-      if (activeCount() == 0) {
-        destroy();
-      }
-    } catch (IllegalThreadStateException inUse) {
-      // A library has just started a thread in it.
-    }
   }
 }

@@ -198,7 +198,6 @@ public final class StoreServer implements AutoCloseable {
     } catch (RuntimeException e) {
       threads.stopReporting();
       threads.awaitEnd(false);
-      threads.release();
       throw e;
     }
   }
@@ -499,7 +498,6 @@ public final class StoreServer implements AutoCloseable {
     } finally {
       // A program with a fault policy of its own is usually about to exit.
       threads.awaitEnd(last && graceful && options.faults().isEmpty());
-      threads.release();
       announceStop();
     }
   }

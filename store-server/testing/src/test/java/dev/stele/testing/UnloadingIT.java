@@ -28,12 +28,29 @@ final class UnloadingIT {
     for (int deployment = 0; deployment < 2; deployment++) {
       Set<Thread> before = new HashSet<>(Thread.getAllStackTraces().keySet());
       WeakReference<ClassLoader> loader = deploy(data);
-      assertThat(Thread.getAllStackTraces().keySet()).isSubsetOf(before);
-      long deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-      while (!loader.refersTo(null) && System.nanoTime() - deadlineNanos < 0) {
-        System.gc();
+      assertThat(Thread.getAllStackTraces().keySet())
+          // The JDK's own, after RocksDB has run a command to detect musl.
+          .filteredOn(thread -> !thread.getName().startsWith("process reaper"))
+          .isSubsetOf(before);
+      // Older JVMs never release a thread group.
+      if (Runtime.version().feature() >= 21) {
+        long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+        while (!loader.refersTo(null) && System.nanoTime() - deadlineNanos < 0) {
+          clearSoftReferences();
+        }
+        assertThat(loader.get()).isNull();
       }
-      assertThat(loader.get()).isNull();
+    }
+  }
+
+  /** The JVM does so before it gives up on an allocation. */
+  private static void clearSoftReferences() {
+    try {
+      assertThat(
+              new long[(int) Math.min(Integer.MAX_VALUE - 8, Runtime.getRuntime().maxMemory() / 8)])
+          .isNotEmpty();
+    } catch (OutOfMemoryError expected) {
+      System.gc();
     }
   }
 
