@@ -21,20 +21,27 @@ public final class JacksonCodecs {
    * versions of a type wrote. Each Jackson has only some of them.
    */
   private static final Map<String, Boolean> FEATURES =
-      Map.of(
-          "FAIL_ON_UNKNOWN_PROPERTIES", false,
-          "FAIL_ON_NULL_FOR_PRIMITIVES", false,
-          "FAIL_ON_TRAILING_TOKENS", true,
-          "ORDER_MAP_ENTRIES_BY_KEYS", true,
-          "SORT_PROPERTIES_ALPHABETICALLY", true,
-          "SORT_CREATOR_PROPERTIES_FIRST", false,
-          "WRITE_DATES_AS_TIMESTAMPS", false,
-          "WRITE_DURATIONS_AS_TIMESTAMPS", false,
-          "READ_ENUMS_USING_TO_STRING", false,
-          "WRITE_ENUMS_USING_TO_STRING", false);
+      Map.ofEntries(
+          Map.entry("FAIL_ON_UNKNOWN_PROPERTIES", false),
+          Map.entry("FAIL_ON_NULL_FOR_PRIMITIVES", false),
+          Map.entry("FAIL_ON_TRAILING_TOKENS", true),
+          Map.entry("ORDER_MAP_ENTRIES_BY_KEYS", true),
+          Map.entry("SORT_PROPERTIES_ALPHABETICALLY", true),
+          Map.entry("SORT_CREATOR_PROPERTIES_FIRST", false),
+          Map.entry("WRITE_DATES_AS_TIMESTAMPS", false),
+          Map.entry("WRITE_DURATIONS_AS_TIMESTAMPS", false),
+          Map.entry("WRITE_DATES_WITH_ZONE_ID", true),
+          Map.entry("ADJUST_DATES_TO_CONTEXT_TIME_ZONE", false),
+          Map.entry("READ_ENUMS_USING_TO_STRING", false),
+          Map.entry("WRITE_ENUMS_USING_TO_STRING", false));
 
   private static final List<String> FEATURE_TYPES =
-      List.of("MapperFeature", "SerializationFeature", "DeserializationFeature", "cfg.EnumFeature");
+      List.of(
+          "MapperFeature",
+          "SerializationFeature",
+          "DeserializationFeature",
+          "cfg.EnumFeature",
+          "cfg.DateTimeFeature");
 
   private JacksonCodecs() {}
 

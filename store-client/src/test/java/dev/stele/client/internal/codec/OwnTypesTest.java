@@ -16,6 +16,8 @@ import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZonedDateTime;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +42,8 @@ final class OwnTypesTest {
   record Machine(String zone, int cpus, Power power, Map<String, String> labels) {}
 
   record Times(Instant since, Duration ttl) {}
+
+  record Window(OffsetDateTime from, ZonedDateTime until) {}
 
   record OldMachine(String zone) {}
 
@@ -68,6 +72,17 @@ final class OwnTypesTest {
     assertThat(codec(jackson, Times.class).encode(new Times(Instant.EPOCH, Duration.ofMinutes(1))))
         .asString(UTF_8)
         .isEqualTo("{\"since\":\"1970-01-01T00:00:00Z\",\"ttl\":\"PT1M\"}");
+  }
+
+  @ParameterizedTest
+  @FieldSource("JACKSONS")
+  void timesKeepTheirOffsetAndZone(String jackson) throws Exception {
+    String from = "2030-01-01T09:00:00+05:30";
+    String until = "2030-07-01T09:00:00+02:00[Europe/Paris]";
+    Window window = new Window(OffsetDateTime.parse(from), ZonedDateTime.parse(until));
+    BodyCodec<Window> codec = codec(jackson, Window.class);
+    assertThat(codec.decode(codec.encode(window))).isEqualTo(window);
+    assertThat(codec.encode(window)).asString(UTF_8).contains(from, until);
   }
 
   @ParameterizedTest
