@@ -145,6 +145,7 @@ final class GrantFuture<T> extends ClientFuture<T> {
 
   private T collected(T result) {
     interest.collect();
-    return result;
+    // The grant may have been taken back since it was read.
+    return isCompletedExceptionally() ? super.join() : result;
   }
 }

@@ -5,6 +5,7 @@ import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -64,7 +65,7 @@ public final class PendingGrants {
     /** Set by the outcome or by the withdrawal, whichever comes first. */
     private final AtomicBoolean decided = new AtomicBoolean();
 
-    private final AtomicBoolean taken = new AtomicBoolean();
+    private volatile boolean taken;
     private volatile boolean lapsed;
     private volatile @Nullable T granted;
 
@@ -111,12 +112,12 @@ public final class PendingGrants {
     }
 
     @Override
-    public void collect() {
-      taken.set(true);
+    public synchronized void collect() {
+      taken = true;
     }
 
     private void awaitCollection() {
-      if (lapsed && granted != null && !taken.get()) {
+      if (lapsed && granted != null && !taken) {
         open.add(this);
         scheduler.schedule(COLLECT_NANOS, this::reclaimIfLapsed);
       }
@@ -125,11 +126,23 @@ public final class PendingGrants {
     void reclaimIfLapsed() {
       T result = granted;
       open.remove(this);
-      if (lapsed && result != null && taken.compareAndSet(false, true)) {
+      if (lapsed && result != null && takeBack(result)) {
         giveBack.accept(result);
         LOG.atWarn()
             .log("releasing " + result + ": it was granted after the wait for it had ended");
       }
+    }
+
+    /** A caller that comes too late must not believe that it holds the grant. */
+    private synchronized boolean takeBack(T result) {
+      if (taken) {
+        return false;
+      }
+      taken = true;
+      future.obtrudeException(
+          new CancellationException(
+              result + " was released, because it was not collected after a wait had ended"));
+      return true;
     }
   }
 }

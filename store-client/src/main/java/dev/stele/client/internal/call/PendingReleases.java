@@ -104,7 +104,9 @@ public final class PendingReleases {
     if (ended) {
       return true;
     }
-    stalled = true;
+    synchronized (this) {
+      stalled = !pending.isEmpty();
+    }
     LOG.atWarn()
         .log(
             "the store has not confirmed the release of a lease or claim within "
