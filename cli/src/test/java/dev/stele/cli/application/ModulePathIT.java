@@ -86,6 +86,7 @@ final class ModulePathIT {
             module.packages().stream().filter(name -> !name.contains(".internal")).toList());
   }
 
+  @Tag("long")
   @Test
   void aModuleUsesItsOwnLibraries() throws Exception {
     String output =
