@@ -13,6 +13,10 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import dev.stele.cli.lease.Scenarios.Closing;
 import dev.stele.cli.lease.Scenarios.Request;
 import dev.stele.client.Calls;
+import dev.stele.client.Keys;
+import dev.stele.client.controller.Next;
+import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.LocalCluster;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -21,9 +25,11 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
@@ -167,6 +173,7 @@ final class LeaseIntentTest {
     return future;
   }
 
+  @Tag("long")
   @TestFactory
   Stream<DynamicTest> aWaitThatTimedOutCanBeRepeated() {
     return each(
@@ -195,27 +202,70 @@ final class LeaseIntentTest {
     }
   }
 
-  /** The client is closed right afterwards, as in try-with-resources. */
+  /** A sample: the handles, and the client with an elector or a lease. */
   @TestFactory
   Stream<DynamicTest> closingReleases() {
-    return Stream.of(false, true)
-        .flatMap(
-            interrupted ->
-                each(
-                    Scenarios.CLOSINGS,
-                    interrupted ? "on an interrupted thread" : "normally",
-                    (scene, closing) -> {
-                      AutoCloseable owner = closing.open(scene);
-                      if (interrupted) {
-                        Thread.currentThread().interrupt();
-                      }
-                      owner.close();
-                      scene.client.close();
-                      assertThat(Thread.interrupted()).isEqualTo(interrupted);
-                      Scene.await(() -> !scene.holdsAnything());
-                    }));
+    Map<String, Closing> sample = new TreeMap<>(Scenarios.CLOSINGS);
+    sample.keySet().removeIf(name -> !name.matches(".*Handle.close|.* with an? (elector|lease)"));
+    return closing(sample, true);
   }
 
+  @Tag("long")
+  @TestFactory
+  Stream<DynamicTest> everyClosingReleases() {
+    return Stream.concat(closing(Scenarios.CLOSINGS, false), closing(Scenarios.CLOSINGS, true));
+  }
+
+  /** The client is closed right afterwards, as in try-with-resources. */
+  private static Stream<DynamicTest> closing(Map<String, Closing> owners, boolean interrupted) {
+    return each(
+        owners,
+        interrupted ? "on an interrupted thread" : "normally",
+        (scene, closing) -> {
+          AutoCloseable owner = closing.open(scene);
+          if (interrupted) {
+            Thread.currentThread().interrupt();
+          }
+          owner.close();
+          scene.client.close();
+          assertThat(Thread.interrupted()).isEqualTo(interrupted);
+          Scene.await(() -> !scene.holdsAnything());
+        });
+  }
+
+  @Test
+  void workThatStartsAfterItsTermDoesNotRun() {
+    try (Scene scene = stage.next()) {
+      scene.createPool();
+      scene.observer.facts().put(Keys.desired(scene.name), DesiredState.replicas(1)).join();
+      Queue<Runnable> queued = new ConcurrentLinkedQueue<>();
+      Queue<String> ran = new ConcurrentLinkedQueue<>();
+      scene
+          .client
+          .workers(scene.name)
+          .ttl(Scene.TTL)
+          .executor(queued::add)
+          .start(job -> ran.add("job"));
+      scene
+          .client
+          .controller(scene.name)
+          .of(Kinds.DESIRED, scene.name)
+          .ttl(Scene.TTL)
+          .executor(queued::add)
+          .start(
+              pass -> {
+                ran.add("reconciliation");
+                return Next.done();
+              });
+      Scene.await(() -> queued.size() == 2);
+      scene.client.close();
+      queued.forEach(Runnable::run);
+      assertThat(ran).isEmpty();
+      Scene.await(() -> !scene.holdsAnything());
+    }
+  }
+
+  @Tag("long")
   @TestFactory
   Stream<DynamicTest> workCanCloseItsOwner() {
     return each(
@@ -239,6 +289,7 @@ final class LeaseIntentTest {
     return leading;
   }
 
+  @Tag("long")
   @TestFactory
   Stream<DynamicTest> anInterruptEndsEveryWait() {
     return each(Scenarios.WAITS, "interrupted", (scene, wait) -> wait.accept(scene));

@@ -31,11 +31,13 @@ import dev.stele.client.kind.Kinds;
 import dev.stele.client.replica.Replica;
 import dev.stele.client.rollout.LiveConfig;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -98,6 +100,7 @@ final class Scenarios {
     holding("ClaimHandle.close", s -> s.client.claims().next(s.name, s.ownerOfClaims()).join());
     working("Elector.close", Scenarios::elector);
     working("Controller.close", s -> stoppable(s, controller(s)));
+    working("Controller.close with queued work", s -> stoppable(s, backloggedController(s)));
     working("Workers.close", s -> stoppable(s, workers(s)));
     working("StoreClient.close with an elector", s -> client(s, false, Scenarios::elector));
     working("StoreClient.close with a controller", s -> client(s, false, Scenarios::controller));
@@ -256,6 +259,33 @@ final class Scenarios {
   private static Controller controller(Scene s, Reconciler<DesiredState> reconciler) {
     s.observer.facts().put(Keys.desired(s.name), DesiredState.replicas(1)).join();
     return s.client.controller(s.name).of(Kinds.DESIRED, s.name).ttl(TTL).start(reconciler);
+  }
+
+  /** Its executor starts only the first of two reconciliations. */
+  private static Controller backloggedController(Scene s) {
+    for (String key : List.of(s.name + "-a", s.name + "-b")) {
+      s.observer.facts().put(Keys.desired(key), DesiredState.replicas(1)).join();
+    }
+    AtomicInteger submitted = new AtomicInteger();
+    Controller controller =
+        s.client
+            .controller(s.name)
+            .of(Kinds.DESIRED, s.name)
+            .ttl(TTL)
+            .workers(2)
+            .executor(
+                work -> {
+                  if (submitted.incrementAndGet() == 1) {
+                    new Thread(work).start();
+                  }
+                })
+            .start(
+                pass -> {
+                  s.work();
+                  return Next.done();
+                });
+    Scene.await(() -> submitted.get() == 2);
+    return s.onceWorking(controller);
   }
 
   private static Controller idleController(Scene s) {

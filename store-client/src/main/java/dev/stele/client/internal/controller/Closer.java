@@ -89,6 +89,7 @@ final class Closer {
           stopping.keySet().forEach(Participant::interrupt);
         }
         wait.step(stopping.values().iterator().next(), POLL_NANOS);
+        stopping.keySet().forEach(participant -> participant.threads().flush());
       }
       stopping.keySet().forEach(participant -> participant.resign(false));
     }

@@ -341,10 +341,19 @@ final class ControllerTerm<T> {
       synchronized (this) {
         traces.remove(run.name, run.traceparent);
       }
-      Throwable noThread = run.task.start(threads, () -> ended(run, reconcile(run, view)));
+      Throwable noThread = run.task.start(threads, () -> onThread(run, view));
       if (noThread != null) {
         ended(run, new Result(PassEnd.FAILED, view.revision(), 0, null, noThread));
       }
+    }
+  }
+
+  /** An executor can start a task long after its term, when another process leads. */
+  private void onThread(Run run, InformerView view) {
+    if (isEnding()) {
+      leave(run);
+    } else {
+      ended(run, reconcile(run, view));
     }
   }
 

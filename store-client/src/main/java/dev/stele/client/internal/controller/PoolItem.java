@@ -96,6 +96,11 @@ final class PoolItem implements Job {
   }
 
   private void work() {
+    // An executor can start a task long after the item has passed to another owner.
+    if (!isWanted()) {
+      end(false);
+      return;
+    }
     Throwable failure = ApplicationCode.run(() -> setting.worker().work(this));
     synchronized (this) {
       task = null;

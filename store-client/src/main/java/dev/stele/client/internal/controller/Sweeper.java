@@ -42,13 +42,19 @@ final class Sweeper {
       }
       running = task;
     }
-    Throwable noThread =
-        task.start(
-            context.threads()::start,
-            () -> ended(task, context.spec().sources().ours(sweep.names()::get)));
+    Throwable noThread = task.start(context.threads()::start, () -> onThread(task));
     if (noThread != null) {
       ended(task, new Names(Set.of(), noThread));
     }
+  }
+
+  private void onThread(Task task) {
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+    }
+    ended(task, context.spec().sources().ours(sweep.names()::get));
   }
 
   private void ended(Task task, Names names) {

@@ -6,6 +6,7 @@ import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.controller.WorkThreads.Running;
 import dev.stele.client.internal.log.Log;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -14,6 +15,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -27,8 +29,14 @@ public final class SystemThreads implements WorkThreads {
   /** After this many consecutive tasks, the thread yields to other tasks of the executor. */
   private static final int MAX_IN_ROW = 100;
 
-  /** Work that waits this long for a thread, while none of this owner's work runs, is starved. */
+  /** Work that waits this long for an executor that shows no sign of life is starved. */
   private static final long STARVED_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** How long work may wait behind that of other owners, which may take a minute. */
+  private static final long SHARED_NANOS = Task.HUNG_NANOS * 3 / 2;
+
+  /** The number of tasks that each executor is running, for all owners. */
+  private static final Map<Executor, Integer> RUNNING = new ConcurrentHashMap<>();
 
   private static final ThreadLocal<@Nullable OnThread> CURRENT = new ThreadLocal<>();
 
@@ -39,7 +47,9 @@ public final class SystemThreads implements WorkThreads {
 
   private final AtomicLong starts = new AtomicLong();
   private volatile @Nullable Throwable rejection;
-  private long startsSeen = -1;
+  private long patienceNanos = STARVED_NANOS;
+  private boolean starving;
+  private long progressSeen = -1;
   private long seenNanos;
 
   /** Uses threads of this executor, one per concurrent task. */
@@ -108,7 +118,7 @@ public final class SystemThreads implements WorkThreads {
   public Optional<String> obstacle(long nowNanos, long busyNanos) {
     boolean running = active.stream().anyMatch(task -> task.thread != null);
     boolean queued = active.stream().anyMatch(task -> task.thread == null);
-    if (queuedNanos(queued, nowNanos) >= (running ? busyNanos : STARVED_NANOS)) {
+    if (starves(queued, running, nowNanos, busyNanos)) {
       return Optional.of("its executor does not start its work");
     }
     if (running || queued || rejection == null) {
@@ -123,14 +133,38 @@ public final class SystemThreads implements WorkThreads {
     }
   }
 
-  /** For how long work has been queued without any work starting. */
-  private synchronized long queuedNanos(boolean queued, long nowNanos) {
-    long started = queued ? starts.get() : -1;
-    if (!queued || started != startsSeen) {
-      startsSeen = started;
+  /** Whether work has been queued for too long while the executor made no visible progress. */
+  private synchronized boolean starves(
+      boolean queued, boolean running, long nowNanos, long busyNanos) {
+    long progress = queued ? progress() : -1;
+    if (!queued || progress != progressSeen) {
+      if (starving) {
+        // The executor was only slow. Without more patience, no term might ever run its work.
+        patienceNanos = Math.max(patienceNanos, 2 * (nowNanos - seenNanos));
+      }
+      progressSeen = progress;
       seenNanos = nowNanos;
     }
-    return nowNanos - seenNanos;
+    long othersNanos = RUNNING.containsKey(executor) ? SHARED_NANOS : 0;
+    long limitNanos =
+        running ? busyNanos : Math.min(busyNanos, Math.max(patienceNanos, othersNanos));
+    starving = nowNanos - seenNanos >= limitNanos;
+    return starving;
+  }
+
+  private long progress() {
+    return starts.get()
+        + (executor instanceof ThreadPoolExecutor pool ? pool.getCompletedTaskCount() : 0);
+  }
+
+  @Override
+  public void flush() {
+    List<OnThread> queued = active.stream().filter(task -> !task.started.get()).toList();
+    if (!queued.isEmpty()) {
+      Thread thread = new Thread(() -> queued.forEach(OnThread::run), "stele-client-flush");
+      thread.setDaemon(true);
+      thread.start();
+    }
   }
 
   @Override
@@ -151,6 +185,7 @@ public final class SystemThreads implements WorkThreads {
   /** Tracks the thread of a task, so that an interrupt never hits the next task on that thread. */
   private final class OnThread implements Runnable, Running {
     private final Runnable work;
+    private final AtomicBoolean started = new AtomicBoolean();
     private @Nullable OnThread next;
     private int inRow;
     private volatile @Nullable Thread thread;
@@ -163,8 +198,9 @@ public final class SystemThreads implements WorkThreads {
 
     @Override
     public void run() {
+      RUNNING.merge(executor, 1, Integer::sum);
       try {
-        for (OnThread now = this; now != null; now = now.next) {
+        for (OnThread now = this; now != null && !now.started.getAndSet(true); now = now.next) {
           CURRENT.set(now);
           try {
             now.runAlone();
@@ -175,6 +211,7 @@ public final class SystemThreads implements WorkThreads {
         }
       } finally {
         CURRENT.remove();
+        RUNNING.computeIfPresent(executor, (same, count) -> count == 1 ? null : count - 1);
       }
     }
 

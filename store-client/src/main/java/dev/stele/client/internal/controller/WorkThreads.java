@@ -33,6 +33,12 @@ public interface WorkThreads {
     return Optional.empty();
   }
 
+  /**
+   * Starts queued work without its executor, which may never do so. Call it only after the term has
+   * ended, when that work skips the application's code. Never blocks.
+   */
+  default void flush() {}
+
   /** Whether some work has called {@link System#exit}. */
   default boolean isExiting() {
     return false;
