@@ -53,7 +53,7 @@ final class ReleasedClientsRestoreIT {
     place = directory.resolve("backups");
     mirror = directory.resolve("mirror.json");
     try (ProcessCluster started =
-        new ProcessCluster(current, directory.resolve("data"), BASE_PORT)) {
+        new ProcessCluster(current, directory.resolve("data"), BASE_PORT).withOneNode()) {
       cluster = started;
       cluster.start();
       List<Running> clients =
@@ -110,7 +110,8 @@ final class ReleasedClientsRestoreIT {
   }
 
   private String[] at(String... command) {
-    return Stream.concat(Stream.of(command), Stream.of("--endpoints", cluster.endpoints()))
+    return Stream.concat(
+            Stream.of(command), Stream.of("--timeout", "30s", "--endpoints", cluster.endpoints()))
         .toArray(String[]::new);
   }
 

@@ -120,7 +120,8 @@ final class DrillClients implements AutoCloseable {
     acknowledged.put(key, LocalRelay.put(other, key, "x"));
   }
 
-  String tryPublish() {
+  /** One at a time, as under a shared lease, which here would outlive each crash. */
+  synchronized String tryPublish() {
     return LocalRelay.stele(
         "snapshot",
         "publish",
