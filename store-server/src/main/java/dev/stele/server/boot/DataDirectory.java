@@ -80,7 +80,7 @@ public final class DataDirectory implements AutoCloseable {
                 ? recognised(root, found.get(), clusterName, nodeId, initial)
                 : created(root, clusterName, nodeId, initial);
         return new DataDirectory(root, lock, marker);
-      } catch (IOException | RuntimeException e) {
+      } catch (IOException | RuntimeException | Error e) {
         lock.close();
         throw e;
       }

@@ -73,7 +73,7 @@ final class MeterExport implements AutoCloseable {
     }
     try {
       removals.computeIfAbsent(meter.getId(), id -> readings(meter).stream().map(sink).toList());
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | LinkageError e) {
       LOG.atWarn()
           .setCause(e)
           .log("the application's registry rejected the meter {}", meter.getId().getName());
@@ -130,8 +130,17 @@ final class MeterExport implements AutoCloseable {
 
   private void remove(Meter.Id id) {
     List<Runnable> steps = removals.remove(id);
-    if (steps != null) {
-      steps.forEach(Runnable::run);
+    if (steps == null) {
+      return;
+    }
+    for (Runnable step : steps) {
+      try {
+        step.run();
+      } catch (RuntimeException | LinkageError e) {
+        LOG.atWarn()
+            .setCause(e)
+            .log("the application's registry failed to remove the meter {}", id.getName());
+      }
     }
   }
 

@@ -105,12 +105,20 @@ final class NodeStarter {
       starter.checkHeap();
       return starter.openAll();
     } catch (IOException | RuntimeException e) {
-      try {
-        starter.opened.run();
-      } catch (RuntimeException closing) {
-        e.addSuppressed(closing);
-      }
+      starter.undo(e);
       throw StartFailure.of(config.node().id(), config.node().dataDir(), e);
+    } catch (Error e) {
+      // An application survives it, and its next start needs the directory and the ports.
+      starter.undo(e);
+      throw e;
+    }
+  }
+
+  private void undo(Throwable failure) {
+    try {
+      opened.run();
+    } catch (RuntimeException closing) {
+      failure.addSuppressed(closing);
     }
   }
 

@@ -39,6 +39,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -195,7 +196,7 @@ public final class StoreServer implements AutoCloseable {
                 : (thread, cause) -> policy.fatal("thread " + thread.getName() + " died", cause));
     try {
       return threads.call("stele-start", () -> open(config, options, supervisor, threads));
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       threads.stopReporting();
       threads.awaitEnd(false);
       throw e;
@@ -209,24 +210,38 @@ public final class StoreServer implements AutoCloseable {
         new StoreServer(
             config, options, supervisor, threads, new ReopeningNode(config, options, policy));
     RUNNING.incrementAndGet();
-    if (options.faults().isEmpty()) {
-      supervisor.start(threads, server::stopAfterFault);
+    try {
+      server.begin(policy);
+    } catch (RuntimeException | Error e) {
+      // The caller gets no node that it could close.
+      try {
+        server.kill();
+      } catch (RuntimeException closing) {
+        e.addSuppressed(closing);
+      }
+      throw e;
     }
-    server.node.each(opened -> server.followBelonging(opened, policy));
-    Leadership.Standing standing = server.leadership().standing();
+    return server;
+  }
+
+  private void begin(FaultPolicy policy) {
+    if (options.faults().isEmpty()) {
+      supervisor.start(threads, this::stopAfterFault);
+    }
+    node.each(opened -> followBelonging(opened, policy));
+    Leadership.Standing standing = leadership().standing();
     LOG.atInfo()
         .addKeyValue("node", config.node().id())
         .addKeyValue("cluster", config.cluster().name())
         .addKeyValue("term", standing.term())
-        .addKeyValue("revision", server.revision())
-        .addKeyValue("applied", server.node.last().store().applied().index())
-        .addKeyValue("api", server.apiAddress())
+        .addKeyValue("revision", revision())
+        .addKeyValue("applied", node.last().store().applied().index())
+        .addKeyValue("api", apiAddress())
         .addKeyValue("raft", config.relay().isOn() ? "off" : config.raft().listen())
-        .addKeyValue("http", server.httpAddress())
+        .addKeyValue("http", httpAddress())
         .addKeyValue("data", config.node().dataDir())
         .addKeyValue("version", BuildVersion.text())
         .log("listening");
-    return server;
   }
 
   /** Saves in the data directory that the cluster added or removed this node. */
@@ -498,7 +513,7 @@ public final class StoreServer implements AutoCloseable {
     } finally {
       // A program with a fault policy of its own is usually about to exit.
       threads.awaitEnd(last && graceful && options.faults().isEmpty());
-      announceStop();
+      announceStop(null);
     }
   }
 
@@ -511,24 +526,34 @@ public final class StoreServer implements AutoCloseable {
       stoppingAfterFault = true;
       RUNNING.decrementAndGet();
     }
+    Throwable failure = null;
     try {
       closeComponents("at once", false);
     } catch (RuntimeException | LinkageError e) {
-      LOG.atWarn().addKeyValue("node", nodeId()).setCause(e).log("the node did not stop cleanly");
+      failure = e;
     }
     threads.awaitEnd(false);
-    announceStop();
+    announceStop(failure);
   }
 
   private void closeComponents(String manner, boolean graceful) {
     threads.stopReporting();
-    LOG.atInfo().addKeyValue("node", nodeId()).addKeyValue("manner", manner).log("stopping");
-    node.end(graceful ? NodeComponents::close : NodeComponents::kill);
+    try {
+      LOG.atInfo().addKeyValue("node", nodeId()).addKeyValue("manner", manner).log("stopping");
+    } finally {
+      node.end(graceful ? NodeComponents::close : NodeComponents::kill);
+    }
   }
 
-  private void announceStop() {
+  private void announceStop(@Nullable Throwable closeFailure) {
     try {
       supervisor.logFault();
+      if (closeFailure != null) {
+        LOG.atWarn()
+            .addKeyValue("node", nodeId())
+            .setCause(closeFailure)
+            .log("the node did not stop cleanly");
+      }
       LOG.atInfo().addKeyValue("node", nodeId()).log("stopped");
     } finally {
       stopped.countDown();

@@ -130,7 +130,11 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
           probe = null;
         }
         reserve = null;
-        logFault();
+        try {
+          logFault();
+        } catch (RuntimeException | LinkageError logFailed) {
+          // The log is the application's, and may be on the disk that failed. Stop regardless.
+        }
         stopNode.run();
         break;
       } catch (OutOfMemoryError stillFull) {

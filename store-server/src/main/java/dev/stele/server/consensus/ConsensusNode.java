@@ -273,7 +273,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
             settings, store, identity, ticker, meters, faults, listeners, copies, hooks);
     try {
       node.begin();
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | RuntimeException | Error e) {
       node.kill();
       throw e;
     }

@@ -131,7 +131,7 @@ public final class RocksStateStore implements StateStore {
       MetaCodec.Standing standing = MetaRows.standing(database);
       MemTables.removeUnfinished(database, standing.meta().revision());
       return new RocksStateStore(layout, live, settings, standing, MetaRows.reclaimed(database));
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       database.close();
       throw e;
     }

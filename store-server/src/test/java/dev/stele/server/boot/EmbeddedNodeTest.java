@@ -5,6 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.turbo.TurboFilter;
+import ch.qos.logback.core.spi.FilterReply;
 import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.ConfigException;
 import dev.stele.server.boot.config.StoreConfig;
@@ -13,6 +18,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -22,6 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Marker;
 
 /** A node as a guest in an application's JVM. */
 final class EmbeddedNodeTest {
@@ -91,6 +99,83 @@ final class EmbeddedNodeTest {
         .isInstanceOf(StartException.class)
         .hasMessageContaining("node.max-heap is 1048576 MiB");
     assertThat(data).isEmptyDirectory();
+  }
+
+  /** A restart after a full heap may well meet a full heap again. */
+  @Test
+  void aStartThatFailsWithAnErrorReleasesTheDirectoryAndThePorts() {
+    StoreConfig config = config().build();
+    StoreServer.Options failing =
+        StoreServer.Options.embedded()
+            .withMeters(
+                registry -> {
+                  throw new NoClassDefFoundError("injected");
+                });
+    assertThatThrownBy(() -> StoreServer.start(config, failing)).hasMessage("injected");
+    assertThat(threadsOfTheNode()).isEmpty();
+    StoreServer.start(config).kill();
+  }
+
+  /** The application's log may be on the disk whose failure stops the node. */
+  @Test
+  void aFailingLogKeepsNoNodeRunning() throws Exception {
+    StoreConfig config = config().build();
+    AtomicBoolean failing = new AtomicBoolean(true);
+    TurboFilter brokenLog =
+        new TurboFilter() {
+          @Override
+          public FilterReply decide(
+              Marker marker, Logger log, Level level, String text, Object[] values, Throwable e) {
+            if (failing.get()
+                && log.getName().matches(".*\\.(StoreServer|Supervisor)")
+                && isInNode(Thread.currentThread().getThreadGroup())) {
+              throw new IllegalStateException("the log failed");
+            }
+            return FilterReply.NEUTRAL;
+          }
+        };
+    LoggerContext logs = (LoggerContext) LoggerFactory.getILoggerFactory();
+    logs.addTurboFilter(brokenLog);
+    try {
+      assertThatThrownBy(() -> StoreServer.start(config)).hasMessage("the log failed");
+      assertThat(threadsOfTheNode()).isEmpty();
+
+      failing.set(false);
+      try (StoreServer node = StoreServer.start(config)) {
+        failing.set(true);
+        Thread thread = threadsOfTheNode().get(0);
+        thread.getThreadGroup().uncaughtException(thread, new StackOverflowError("injected"));
+        assertThat(node.whenStopped().toCompletableFuture().get(60, TimeUnit.SECONDS))
+            .hasValueSatisfying(fault -> assertThat(fault.cause()).hasMessage("injected"));
+        await().atMost(SOON).until(() -> threadsOfTheNode().isEmpty());
+      }
+    } finally {
+      logs.getTurboFilterList().remove(brokenLog);
+    }
+  }
+
+  @Test
+  void aFailingRegistryDisturbsNeitherTheNodeNorTheOtherMeters() {
+    MeterRegistry own = new SimpleMeterRegistry();
+    List<String> removed = new ArrayList<>();
+    MeterExport export =
+        new MeterExport(
+            own,
+            reading -> {
+              if (reading.name().equals("stele.rejected")) {
+                throw new NoSuchMethodError("injected");
+              }
+              return () -> {
+                removed.add(reading.name());
+                throw new IllegalStateException("injected");
+              };
+            });
+    own.counter("stele.rejected");
+    own.remove(own.counter("stele.a"));
+    own.counter("stele.b");
+    own.counter("stele.c");
+    export.close();
+    assertThat(removed).containsExactlyInAnyOrder("stele.a", "stele.b", "stele.c");
   }
 
   @Test
