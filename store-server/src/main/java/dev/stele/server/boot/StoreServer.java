@@ -414,6 +414,7 @@ public final class StoreServer implements AutoCloseable {
     }
   }
 
+  @SuppressWarnings("FutureReturnValueIgnored") // The inner future is awaited too.
   private static boolean isAdmitted(NodeComponents now, long nanos) throws InterruptedException {
     try {
       // On a thread of the node, because gRPC would leave thread-locals on the caller's.
