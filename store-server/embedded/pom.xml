@@ -70,6 +70,13 @@
       <artifactId>logback-classic</artifactId>
       <optional>true</optional>
     </dependency>
+
+    <!-- Surefire needs it to exclude tags. The tests of this jar are in stele-testing. -->
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
@@ -245,6 +252,13 @@
               </filters>
               <transformers>
                 <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+                <!-- The node reports this version. -->
+                <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">
+                  <manifestEntries>
+                    <Implementation-Version>${project.version}</Implementation-Version>
+                    <Automatic-Module-Name>${automatic.module.name}</Automatic-Module-Name>
+                  </manifestEntries>
+                </transformer>
                 <!-- These use the application's Micrometer and SLF4J, so they are copied without relocation. -->
                 <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
                   <resource>dev/stele/server/boot/NodeMeters.class</resource>

@@ -25,9 +25,9 @@ public final class NodeLogging implements SLF4JServiceProvider {
   @Override
   public ILoggerFactory getLoggerFactory() {
     // Two clusters in one JVM have the same JMX names, which Ratis logs as an error. Nothing uses
-    // them.
+    // them. Ratis also warns that its version file is missing, which would conflict with another.
     return name ->
-        name.endsWith(".JmxRegister")
+        name.endsWith(".JmxRegister") || name.endsWith(".VersionInfo")
             ? NOPLogger.NOP_LOGGER
             : new ForwardingLogger(name.replace(RELOCATED, ""));
   }
