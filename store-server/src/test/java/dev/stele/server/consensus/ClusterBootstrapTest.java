@@ -19,6 +19,7 @@ import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.storage.MapStateStore;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,7 +57,7 @@ final class ClusterBootstrapTest {
   }
 
   /** Tends as often as a node does in a second. */
-  private void tend(String authMode) {
+  private void tend(String authMode) throws IOException {
     ConsensusSettings settings =
         ConsensusSettings.of(
                 "c",
@@ -81,7 +82,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void theSettingsModeAndKindsAreInTheEntryThatFormsTheCluster() {
+  void theSettingsModeAndKindsAreInTheEntryThatFormsTheCluster() throws IOException {
     tend("observe");
     assertThat(proposed)
         .singleElement()
@@ -94,7 +95,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void modeSettingOnFormedClusterWarnsOnceAndIsIgnored() {
+  void modeSettingOnFormedClusterWarnsOnceAndIsIgnored() throws IOException {
     tend("observe");
     store.commit(
         new LogPosition(1, 1),
