@@ -77,7 +77,8 @@ final class ExampleCluster implements AutoCloseable {
     }
     assertThat(get(leader, "actuator/metrics").body())
         .contains("stele.apply", "stele.embedded.ready");
-    assertThat(Files.readString(log(leader))).doesNotContainPattern("INFO .*ratis");
+    assertThat(Files.readString(log(leader)))
+        .doesNotContainPattern("INFO .*] o(rg)?[.]a(pache)?[.]r");
     System.out.println(acknowledged.size() + " acknowledged writes were reconciled");
   }
 
