@@ -32,7 +32,7 @@ final class NodeThreads extends ThreadGroup {
   private volatile Thread.@Nullable UncaughtExceptionHandler deaths;
 
   /**
-   * @param deaths is told of each death; it must work without free memory
+   * @param deaths is called for each uncaught exception; it must work without free memory
    */
   NodeThreads(String nodeId, Thread.UncaughtExceptionHandler deaths) {
     super(applicationGroup(), "stele-" + nodeId);

@@ -28,7 +28,7 @@ final class ExhaustedHeapIT {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void theNodeStopsSaysSoAndRestartsOnItsPorts(boolean keepsMemory, @TempDir Path directory)
+  void fullHeapStopsNodeWithFaultAndItRestarts(boolean keepsMemory, @TempDir Path directory)
       throws Exception {
     Path output = directory.resolve("output");
     Process process =
