@@ -122,6 +122,9 @@ final class CallerCodec {
 
   /** The entry in {@code length} bytes of {@code array}. Empty if it is not of format 2. */
   static Optional<DecodedEntry> read(byte[] array, int offset, int length) {
+    if (length > 1 && array[offset + 1] == EntryCodec.FORMAT) {
+      return Optional.empty();
+    }
     CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
     try {
       if (in.readTag() != tag(FORMAT_FIELD, WIRETYPE_VARINT) || in.readUInt32() != FORMAT) {
@@ -135,7 +138,7 @@ final class CallerCodec {
       if (size != length - start) {
         throw new CorruptEntryException("its commands do not have the declared size");
       }
-      DecodedEntry bare = EntryCodec.decodeBare(array, offset + start, size);
+      DecodedEntry bare = BareEntryCodec.read(array, offset + start, size);
       return Optional.of(new DecodedEntry(bare.stamp(), named(bare.commands(), callers)));
     } catch (IOException | MalformedException e) {
       throw new CorruptEntryException(String.valueOf(e.getMessage()), e);

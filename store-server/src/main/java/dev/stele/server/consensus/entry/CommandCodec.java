@@ -115,8 +115,8 @@ final class CommandCodec {
               EtcdTxn.class,
               CommandCase.ETCD_TXN,
               Command::getEtcdTxn,
-              EtcdTxnCodec::read,
-              (it, out) -> out.setEtcdTxn(EtcdTxnCodec.write(it))),
+              EtcdTxnCodec::fromMessage,
+              (it, out) -> out.setEtcdTxn(EtcdTxnCodec.toMessage(it))),
           new Row<>(
               EtcdCompact.class,
               CommandCase.ETCD_COMPACT,

@@ -3,19 +3,20 @@ package dev.stele.server.consensus.entry;
 
 import static java.util.Comparator.comparingInt;
 
-import com.google.protobuf.CodedInputStream;
+import com.google.common.collect.Lists;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
-import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.proto.log.v1.Entry;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.model.Stamp;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Log entries to bytes and back: {@code stele.log.v1}. Stateless; any thread.
@@ -32,20 +33,77 @@ public final class EntryCodec {
 
   private EntryCodec() {}
 
+  /** A command that is ready to be encoded, and whose size is known. */
+  public static final class Prepared {
+    private final Command command;
+
+    /** Null for an etcd transaction, which is encoded directly. */
+    private final @Nullable Message message;
+
+    private final int size;
+
+    public Prepared(Command command) {
+      this.command = command;
+      this.message = withoutCaller(command) instanceof EtcdTxn ? null : message(command);
+      this.size = write(null);
+    }
+
+    /** An upper bound on the bytes that it adds to an entry; exact without a caller. */
+    public int bytes() {
+      return command instanceof CallerCommand sent
+          ? size + CallerCodec.maxBytes(sent.caller())
+          : size;
+    }
+
+    private int write(@Nullable CodedOutputStream out) {
+      try {
+        if (message == null) {
+          return BareEntryCodec.writeCommand(out, (EtcdTxn) withoutCaller(command));
+        }
+        if (out != null) {
+          out.writeMessage(Entry.COMMANDS_FIELD_NUMBER, message);
+        }
+        return CodedOutputStream.computeMessageSize(Entry.COMMANDS_FIELD_NUMBER, message);
+      } catch (IOException e) {
+        throw new UncheckedIOException("a command exceeds its measured size", e);
+      }
+    }
+  }
+
   /** The bytes of an entry. */
   public static byte[] encode(Stamp stamp, List<Command> commands) {
-    Entry.Builder entry = Entry.newBuilder().setFormat(FORMAT).setStamp(message(stamp));
-    boolean hasCallers = false;
-    for (Command command : commands) {
-      entry.addCommands(message(command));
-      hasCallers |= command instanceof CallerCommand;
+    return encodePrepared(stamp, commands.stream().map(Prepared::new).toList());
+  }
+
+  public static byte[] encodePrepared(Stamp stamp, List<Prepared> commands) {
+    try {
+      int size = BareEntryCodec.writeHead(null, stamp);
+      boolean hasCallers = false;
+      for (int i = 0; i < commands.size(); i++) {
+        size += commands.get(i).size;
+        hasCallers |= commands.get(i).command instanceof CallerCommand;
+      }
+      byte[] bare = new byte[size];
+      CodedOutputStream out = CodedOutputStream.newInstance(bare);
+      BareEntryCodec.writeHead(out, stamp);
+      for (int i = 0; i < commands.size(); i++) {
+        commands.get(i).write(out);
+      }
+      out.checkNoSpaceLeft();
+      return hasCallers
+          ? CallerCodec.encode(Lists.transform(commands, it -> it.command), bare)
+          : bare;
+    } catch (IOException e) {
+      throw new UncheckedIOException("an entry exceeds its measured size", e);
     }
-    byte[] bare = entry.build().toByteArray();
-    return hasCallers ? CallerCodec.encode(commands, bare) : bare;
+  }
+
+  private static Command withoutCaller(Command command) {
+    return command instanceof CallerCommand sent ? sent.command() : command;
   }
 
   private static dev.stele.proto.log.v1.Command message(Command command) {
-    return CommandCodec.message(command instanceof CallerCommand sent ? sent.command() : command);
+    return CommandCodec.message(withoutCaller(command));
   }
 
   /**
@@ -70,32 +128,13 @@ public final class EntryCodec {
 
   /** Decodes an entry of format 1 or 2. */
   static DecodedEntry decodeUntraced(byte[] array, int offset, int length) {
-    return CallerCodec.read(array, offset, length)
-        .orElseGet(() -> decodeBare(array, offset, length));
-  }
-
-  /** Decodes an entry whose commands have no callers. */
-  static DecodedEntry decodeBare(byte[] array, int offset, int length) {
-    Entry parsed = CommandCodec.known(parsed(array, offset, length), "a field of the entry");
-    if (parsed.getFormat() > FORMAT) {
-      throw new NewerEntryException("entry format " + parsed.getFormat());
-    }
-    if (parsed.getFormat() < 1) {
-      throw new CorruptEntryException("it has no format");
-    }
-    List<Command> commands = new ArrayList<>(parsed.getCommandsCount());
-    for (dev.stele.proto.log.v1.Command command : parsed.getCommandsList()) {
-      commands.add(CommandCodec.command(command));
-    }
-    return new DecodedEntry(stamp(parsed.getStamp()), commands);
+    Optional<DecodedEntry> withCallers = CallerCodec.read(array, offset, length);
+    return withCallers.isPresent() ? withCallers.get() : BareEntryCodec.read(array, offset, length);
   }
 
   /** An upper bound on the bytes that {@code command} adds to an entry; exact without a caller. */
   public static int encodedBytes(Command command) {
-    int bytes = CodedOutputStream.computeMessageSize(Entry.COMMANDS_FIELD_NUMBER, message(command));
-    return command instanceof CallerCommand sent
-        ? bytes + CallerCodec.maxBytes(sent.caller())
-        : bytes;
+    return new Prepared(command).bytes();
   }
 
   /** The name of the largest field of {@code command}. The requests use the same names. */
@@ -112,38 +151,5 @@ public final class EntryCodec {
   /** An upper bound on the bytes of an entry's format and stamp. */
   public static int overheadBytes() {
     return 49;
-  }
-
-  private static Entry parsed(byte[] array, int offset, int length) {
-    try {
-      return Entry.parseFrom(aliasing(array, offset, length));
-    } catch (InvalidProtocolBufferException e) {
-      throw new CorruptEntryException(String.valueOf(e.getMessage()), e);
-    } catch (IOException e) {
-      throw new AssertionError("reading from memory", e);
-    }
-  }
-
-  /**
-   * With aliasing, a body is copied once, from these bytes into its command; without, it is copied
-   * twice.
-   */
-  private static CodedInputStream aliasing(byte[] array, int offset, int length) {
-    CodedInputStream input = UnsafeByteOperations.unsafeWrap(array, offset, length).newCodedInput();
-    input.enableAliasing(true);
-    return input;
-  }
-
-  private static dev.stele.proto.log.v1.Stamp message(Stamp stamp) {
-    return dev.stele.proto.log.v1.Stamp.newBuilder()
-        .setTerm(stamp.term())
-        .setStoreTimeMillis(stamp.storeTimeMillis())
-        .setWallClockMillis(stamp.wallClockMillis())
-        .build();
-  }
-
-  private static Stamp stamp(dev.stele.proto.log.v1.Stamp message) {
-    CommandCodec.known(message, "a field of the stamp");
-    return new Stamp(message.getTerm(), message.getStoreTimeMillis(), message.getWallClockMillis());
   }
 }

@@ -1,140 +1,268 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.entry;
 
-import static dev.stele.server.consensus.entry.CommandCodec.bytes;
-import static dev.stele.server.consensus.entry.CommandCodec.known;
+import static dev.stele.server.consensus.entry.Wire.FIELD;
+import static dev.stele.server.consensus.entry.Wire.NUMBER;
+import static dev.stele.server.consensus.entry.Wire.SIZED;
 
-import dev.stele.proto.log.v1.EtcdTxn.Compare;
-import dev.stele.proto.log.v1.EtcdTxn.Step;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
 import dev.stele.server.consensus.entry.CommandCodec.Relations;
 import dev.stele.server.core.command.EtcdCompare;
 import dev.stele.server.core.command.EtcdCompare.Target;
 import dev.stele.server.core.command.EtcdStep;
 import dev.stele.server.core.command.EtcdTxn;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Limits;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
-/** Translates an {@link EtcdTxn} to its log message, and back. */
+/** An {@link EtcdTxn} as the bytes of {@code stele.log.v1.EtcdTxn}, and back. See {@link Wire}. */
 final class EtcdTxnCodec {
   /** The index of a target is its number in the log. */
   private static final List<Target> TARGETS =
       List.of(Target.VERSION, Target.CREATE, Target.MOD, Target.VALUE, Target.LEASE);
 
+  /** Protobuf's parser, which earlier releases use, reads no deeper. */
+  private static final int MAX_READ_DEPTH = 50;
+
   private EtcdTxnCodec() {}
 
-  static EtcdTxn read(dev.stele.proto.log.v1.EtcdTxn message) {
-    known(message, "a field of an etcd transaction");
-    return new EtcdTxn(
-        readAll(message.getComparesList(), EtcdTxnCodec::read),
-        readAll(message.getThenList(), EtcdTxnCodec::read),
-        readAll(message.getOrElseList(), EtcdTxnCodec::read));
+  /** For the table of commands. Entries are coded without the message. */
+  static EtcdTxn fromMessage(dev.stele.proto.log.v1.EtcdTxn message) {
+    try {
+      return read(message.toByteString().newCodedInput());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
-  /** Nearly every list has at most one element, and a stream would take more memory than a put. */
-  private static <M, T> List<T> readAll(List<M> messages, Function<M, T> read) {
-    return switch (messages.size()) {
-      case 0 -> List.of();
-      case 1 -> List.of(read.apply(messages.get(0)));
-      default -> messages.stream().map(read).toList();
-    };
+  static dev.stele.proto.log.v1.EtcdTxn toMessage(EtcdTxn txn) {
+    try {
+      byte[] bytes = new byte[write(null, txn)];
+      write(CodedOutputStream.newInstance(bytes), txn);
+      return dev.stele.proto.log.v1.EtcdTxn.parseFrom(bytes);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
-  private static EtcdCompare read(Compare message) {
-    known(message, "a field of an etcd compare");
-    int target = message.getTarget();
+  /** Reads up to the limit of {@code in}. */
+  static EtcdTxn read(CodedInputStream in) throws IOException {
+    return readTxn(in, 1);
+  }
+
+  private static EtcdTxn readTxn(CodedInputStream in, int depth) throws IOException {
+    if (depth > MAX_READ_DEPTH) {
+      throw new CorruptEntryException("an etcd transaction nests too many levels");
+    }
+    List<EtcdCompare> compares = List.of();
+    List<EtcdStep> then = List.of();
+    List<EtcdStep> orElse = List.of();
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      switch (tag) {
+        case FIELD + SIZED -> compares = with(compares, readCompare(in));
+        case 2 * FIELD + SIZED -> then = with(then, readStep(in, depth));
+        case 3 * FIELD + SIZED -> orElse = with(orElse, readStep(in, depth));
+        default -> throw new NewerEntryException("a field of an etcd transaction");
+      }
+    }
+    return new EtcdTxn(compares, then, orElse);
+  }
+
+  /** Nearly every list has at most one element, and then needs no copy. */
+  static <T> List<T> with(List<T> list, T next) {
+    if (list.isEmpty()) {
+      return List.of(next);
+    }
+    List<T> longer = list.size() == 1 ? new ArrayList<>(list) : list;
+    longer.add(next);
+    return longer;
+  }
+
+  private static EtcdCompare readCompare(CodedInputStream in) throws IOException {
+    int outer = Wire.enter(in);
+    Bytes key = Bytes.EMPTY;
+    Bytes rangeEnd = Bytes.EMPTY;
+    Bytes value = Bytes.EMPTY;
+    int target = 0;
+    int relation = 0;
+    long number = 0;
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      switch (tag) {
+        case FIELD + SIZED -> key = Wire.readBytes(in);
+        case 2 * FIELD + SIZED -> rangeEnd = Wire.readBytes(in);
+        case 3 * FIELD + NUMBER -> target = in.readUInt32();
+        case 4 * FIELD + NUMBER -> relation = in.readUInt32();
+        case 5 * FIELD + NUMBER -> number = in.readInt64();
+        case 6 * FIELD + SIZED -> value = Wire.readBytes(in);
+        default -> throw new NewerEntryException("a field of an etcd compare");
+      }
+    }
+    Wire.leave(in, outer);
     if (target < 0 || target >= TARGETS.size()) {
       throw new NewerEntryException("etcd compare target " + Integer.toUnsignedString(target));
     }
     return new EtcdCompare(
-        bytes(message.getKey()),
-        bytes(message.getRangeEnd()),
-        TARGETS.get(target),
-        Relations.of(message.getRelation()),
-        message.getNumber(),
-        bytes(message.getValue()));
+        key, rangeEnd, TARGETS.get(target), Relations.of(relation), number, value);
   }
 
-  private static EtcdStep read(Step message) {
-    return switch (known(message, "a step of an etcd transaction").getStepCase()) {
-      case PUT -> {
-        Step.Put put = known(message.getPut(), "a field of an etcd put");
-        yield new EtcdStep.Put(
-            bytes(put.getKey()),
-            bytes(put.getValue()),
-            put.getLease(),
-            put.getIgnoreValue(),
-            put.getIgnoreLease(),
-            put.getReturnsPrevious());
+  private static EtcdStep readStep(CodedInputStream in, int depth) throws IOException {
+    int outer = Wire.enter(in);
+    EtcdStep step = null;
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      if (tag % FIELD != SIZED || tag / FIELD < 1 || tag / FIELD > 4) {
+        throw new NewerEntryException("a step of an etcd transaction");
       }
-      case DELETE -> {
-        Step.Delete delete = known(message.getDelete(), "a field of an etcd delete");
-        yield new EtcdStep.Delete(
-            bytes(delete.getKey()), bytes(delete.getRangeEnd()), delete.getReturnsPrevious());
-      }
-      case RANGE -> {
-        Step.Range range = known(message.getRange(), "a field of an etcd range");
-        yield new EtcdStep.Range(
-            bytes(range.getKey()), bytes(range.getRangeEnd()), range.getRevision());
-      }
-      case TXN -> read(message.getTxn());
-      case STEP_NOT_SET ->
-          throw new CorruptEntryException("a step of an etcd transaction is empty");
-    };
+      int inStep = Wire.enter(in);
+      step =
+          switch (tag / FIELD) {
+            case 1 -> readPut(in);
+            case 2 -> readDelete(in);
+            case 3 -> readRange(in);
+            default -> readTxn(in, depth + 1);
+          };
+      Wire.leave(in, inStep);
+    }
+    Wire.leave(in, outer);
+    if (step == null) {
+      throw new CorruptEntryException("a step of an etcd transaction is empty");
+    }
+    return step;
   }
 
-  static dev.stele.proto.log.v1.EtcdTxn write(EtcdTxn txn) {
-    return write(txn, 1);
+  private static EtcdStep readPut(CodedInputStream in) throws IOException {
+    Bytes key = Bytes.EMPTY;
+    Bytes value = Bytes.EMPTY;
+    long lease = 0;
+    boolean ignoreValue = false;
+    boolean ignoreLease = false;
+    boolean returnsPrevious = false;
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      switch (tag) {
+        case FIELD + SIZED -> key = Wire.readBytes(in);
+        case 2 * FIELD + SIZED -> value = Wire.readBytes(in);
+        case 3 * FIELD + NUMBER -> lease = in.readInt64();
+        case 4 * FIELD + NUMBER -> ignoreValue = in.readBool();
+        case 5 * FIELD + NUMBER -> ignoreLease = in.readBool();
+        case 6 * FIELD + NUMBER -> returnsPrevious = in.readBool();
+        default -> throw new NewerEntryException("a field of an etcd put");
+      }
+    }
+    return new EtcdStep.Put(key, value, lease, ignoreValue, ignoreLease, returnsPrevious);
   }
 
-  private static dev.stele.proto.log.v1.EtcdTxn write(EtcdTxn txn, int depth) {
-    if (depth > Limits.ETCD_TXN_MAX_DEPTH) {
-      // Protobuf limits the depth only when it parses, and such an entry would halt every node.
+  private static EtcdStep readDelete(CodedInputStream in) throws IOException {
+    Bytes key = Bytes.EMPTY;
+    Bytes rangeEnd = Bytes.EMPTY;
+    boolean returnsPrevious = false;
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      switch (tag) {
+        case FIELD + SIZED -> key = Wire.readBytes(in);
+        case 2 * FIELD + SIZED -> rangeEnd = Wire.readBytes(in);
+        case 3 * FIELD + NUMBER -> returnsPrevious = in.readBool();
+        default -> throw new NewerEntryException("a field of an etcd delete");
+      }
+    }
+    return new EtcdStep.Delete(key, rangeEnd, returnsPrevious);
+  }
+
+  private static EtcdStep readRange(CodedInputStream in) throws IOException {
+    Bytes key = Bytes.EMPTY;
+    Bytes rangeEnd = Bytes.EMPTY;
+    long revision = 0;
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      switch (tag) {
+        case FIELD + SIZED -> key = Wire.readBytes(in);
+        case 2 * FIELD + SIZED -> rangeEnd = Wire.readBytes(in);
+        case 3 * FIELD + NUMBER -> revision = in.readInt64();
+        default -> throw new NewerEntryException("a field of an etcd range");
+      }
+    }
+    return new EtcdStep.Range(key, rangeEnd, revision);
+  }
+
+  /** Writes or measures the fields of {@code txn}. */
+  static int write(@Nullable CodedOutputStream out, EtcdTxn txn) throws IOException {
+    requireDepth(txn, Limits.ETCD_TXN_MAX_DEPTH);
+    return writeTxn(out, txn);
+  }
+
+  /** An entry that is too deep to be read would halt every node. */
+  private static void requireDepth(EtcdTxn txn, int levels) {
+    if (levels == 0) {
       throw new IllegalArgumentException(
           "an etcd transaction nests more than " + Limits.ETCD_TXN_MAX_DEPTH + " levels");
     }
-    dev.stele.proto.log.v1.EtcdTxn.Builder message = dev.stele.proto.log.v1.EtcdTxn.newBuilder();
-    for (EtcdCompare compare : txn.compares()) {
-      message.addCompares(
-          Compare.newBuilder()
-              .setKey(bytes(compare.key()))
-              .setRangeEnd(bytes(compare.rangeEnd()))
-              .setTarget(TARGETS.indexOf(compare.target()))
-              .setRelation(Relations.number(compare.relation()))
-              .setNumber(compare.number())
-              .setValue(bytes(compare.value())));
+    int first = txn.then().size();
+    for (int i = 0; i < first + txn.orElse().size(); i++) {
+      if ((i < first ? txn.then().get(i) : txn.orElse().get(i - first)) instanceof EtcdTxn nested) {
+        requireDepth(nested, levels - 1);
+      }
     }
-    txn.then().forEach(step -> message.addThen(step(step, depth)));
-    txn.orElse().forEach(step -> message.addOrElse(step(step, depth)));
-    return message.build();
   }
 
-  private static Step step(EtcdStep step, int depth) {
-    Step.Builder message = Step.newBuilder();
-    if (step instanceof EtcdStep.Put put) {
-      message.setPut(
-          Step.Put.newBuilder()
-              .setKey(bytes(put.key()))
-              .setValue(bytes(put.value()))
-              .setLease(put.lease())
-              .setIgnoreValue(put.ignoreValue())
-              .setIgnoreLease(put.ignoreLease())
-              .setReturnsPrevious(put.returnsPrevious()));
-    } else if (step instanceof EtcdStep.Delete delete) {
-      message.setDelete(
-          Step.Delete.newBuilder()
-              .setKey(bytes(delete.key()))
-              .setRangeEnd(bytes(delete.rangeEnd()))
-              .setReturnsPrevious(delete.returnsPrevious()));
-    } else if (step instanceof EtcdStep.Range range) {
-      message.setRange(
-          Step.Range.newBuilder()
-              .setKey(bytes(range.key()))
-              .setRangeEnd(bytes(range.rangeEnd()))
-              .setRevision(range.revision()));
-    } else {
-      message.setTxn(write((EtcdTxn) step, depth + 1));
+  private static int writeTxn(@Nullable CodedOutputStream out, EtcdTxn txn) throws IOException {
+    int size = 0;
+    for (int i = 0; i < txn.compares().size(); i++) {
+      size += Wire.message(out, 1, txn.compares().get(i), EtcdTxnCodec::writeCompare);
     }
-    return message.build();
+    for (int i = 0; i < txn.then().size(); i++) {
+      size += Wire.message(out, 2, txn.then().get(i), EtcdTxnCodec::writeStep);
+    }
+    for (int i = 0; i < txn.orElse().size(); i++) {
+      size += Wire.message(out, 3, txn.orElse().get(i), EtcdTxnCodec::writeStep);
+    }
+    return size;
+  }
+
+  private static int writeCompare(@Nullable CodedOutputStream out, EtcdCompare compare)
+      throws IOException {
+    return Wire.bytes(out, 1, compare.key())
+        + Wire.bytes(out, 2, compare.rangeEnd())
+        + Wire.number(out, 3, TARGETS.indexOf(compare.target()))
+        + Wire.number(out, 4, Relations.number(compare.relation()))
+        + Wire.number(out, 5, compare.number())
+        + Wire.bytes(out, 6, compare.value());
+  }
+
+  private static int writeStep(@Nullable CodedOutputStream out, EtcdStep step) throws IOException {
+    if (step instanceof EtcdStep.Put put) {
+      return Wire.message(out, 1, put, EtcdTxnCodec::writePut);
+    }
+    if (step instanceof EtcdStep.Delete delete) {
+      return Wire.message(out, 2, delete, EtcdTxnCodec::writeDelete);
+    }
+    if (step instanceof EtcdStep.Range range) {
+      return Wire.message(out, 3, range, EtcdTxnCodec::writeRange);
+    }
+    return Wire.message(out, 4, (EtcdTxn) step, EtcdTxnCodec::writeTxn);
+  }
+
+  private static int writePut(@Nullable CodedOutputStream out, EtcdStep.Put put)
+      throws IOException {
+    return Wire.bytes(out, 1, put.key())
+        + Wire.bytes(out, 2, put.value())
+        + Wire.number(out, 3, put.lease())
+        + Wire.flag(out, 4, put.ignoreValue())
+        + Wire.flag(out, 5, put.ignoreLease())
+        + Wire.flag(out, 6, put.returnsPrevious());
+  }
+
+  private static int writeDelete(@Nullable CodedOutputStream out, EtcdStep.Delete delete)
+      throws IOException {
+    return Wire.bytes(out, 1, delete.key())
+        + Wire.bytes(out, 2, delete.rangeEnd())
+        + Wire.flag(out, 3, delete.returnsPrevious());
+  }
+
+  private static int writeRange(@Nullable CodedOutputStream out, EtcdStep.Range range)
+      throws IOException {
+    return Wire.bytes(out, 1, range.key())
+        + Wire.bytes(out, 2, range.rangeEnd())
+        + Wire.number(out, 3, range.revision());
   }
 }

@@ -268,7 +268,7 @@ final class EntryCodecTest {
   @Test
   void anEarlierReleaseSeesThatAnEntryWithCallersIsNewer() {
     byte[] encoded = EntryCodec.encode(STAMP, List.of(EveryCommand.sentByAlice()));
-    assertThatThrownBy(() -> EntryCodec.decodeBare(encoded, 0, encoded.length))
+    assertThatThrownBy(() -> BareEntryCodec.read(encoded, 0, encoded.length))
         .isInstanceOf(NewerEntryException.class);
   }
 

@@ -153,7 +153,7 @@ final class EveryCommand {
                 List.of(new EtcdStep.Range(a, b, 4)))));
   }
 
-  private static Arbitrary<EtcdTxn> etcdTxns(int levels) {
+  static Arbitrary<EtcdTxn> etcdTxns(int levels) {
     Arbitrary<Boolean> flags = Arbitraries.of(true, false);
     Arbitrary<EtcdCompare> compares =
         Combinators.combine(
