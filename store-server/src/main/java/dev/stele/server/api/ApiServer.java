@@ -3,7 +3,6 @@ package dev.stele.server.api;
 
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
-import dev.stele.server.common.WorkerThread;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.port.Network;
@@ -29,7 +28,6 @@ import io.grpc.protobuf.services.HealthStatusManager;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ScheduledFuture;
@@ -72,7 +70,7 @@ public final class ApiServer implements AutoCloseable {
   private final HttpSites sites;
   private final List<Rpc> served;
   private final List<Rpc> etcdServices;
-  private final List<ScheduledFuture<?>> timers = new ArrayList<>();
+  private final ScheduledFuture<?> timer;
 
   private ApiServer(ApiSettings settings, RequestLayer requests, Network network) {
     ServerContext context = requests.context();
@@ -107,18 +105,18 @@ public final class ApiServer implements AutoCloseable {
             settings, services.runtime, checks, network, context.selfId(), requests.readers());
     sites = new HttpSites(requests, readiness, loops, connections, runtime);
     settings.etcd().ifPresent(own -> services.etcd.advertise(own.advertise()));
-    every(REVOCATIONS_SWEEP_EVERY, revocations::sweep);
-    every(HEALTH_EVERY, this::showHealth);
-    every(MemoryBudget.SWEEP_INTERVAL, requests::sweepMemory);
-    every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()));
-    every(DIAGNOSTICS_EVERY, services.diagnostics::tick);
-    every(DIAGNOSTICS_EVERY, services.relays::retainLog);
-    every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep);
-    timers.add(new PeerMonitor(context, services.statuses, requests.disks()).start(loops.timer()));
-  }
-
-  private void every(Duration delay, Runnable task) {
-    timers.add(WorkerThread.repeat(loops.timer(), Duration.ZERO, delay, task));
+    PeerMonitor peers = new PeerMonitor(context, services.statuses, requests.disks());
+    timer =
+        new PeriodicTasks()
+            .every(REVOCATIONS_SWEEP_EVERY, revocations::sweep)
+            .every(HEALTH_EVERY, this::showHealth)
+            .every(MemoryBudget.SWEEP_INTERVAL, requests::sweepMemory)
+            .every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()))
+            .every(DIAGNOSTICS_EVERY, services.diagnostics::tick)
+            .every(DIAGNOSTICS_EVERY, services.relays::retainLog)
+            .every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep)
+            .every(PeerMonitor.TICK, peers::tick)
+            .start(loops.timer());
   }
 
   /**
@@ -249,7 +247,7 @@ public final class ApiServer implements AutoCloseable {
    */
   public void close(Duration grace) {
     readiness.stop();
-    timers.forEach(timer -> timer.cancel(false));
+    timer.cancel(false);
     health.enterTerminalState();
 
     sites.shutdown();

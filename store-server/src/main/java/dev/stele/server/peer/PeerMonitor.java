@@ -4,7 +4,6 @@ package dev.stele.server.peer;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.admission.DiskSpaceGuard;
-import dev.stele.server.common.WorkerThread;
 import dev.stele.server.peer.Succession.Cause;
 import dev.stele.server.peer.Succession.Step;
 import dev.stele.server.port.Alarm;
@@ -21,8 +20,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -35,7 +32,7 @@ public final class PeerMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(PeerMonitor.class);
 
   /** How often the leader checks itself. While it is stalled, it polls as often. */
-  private static final Duration TICK = Duration.ofMillis(200);
+  public static final Duration TICK = Duration.ofMillis(200);
 
   private static final int TICKS_PER_POLL = 5;
 
@@ -64,12 +61,8 @@ public final class PeerMonitor {
 
   private record Report(NodeResponse response, long atNanos) {}
 
-  /** Starts polling. To stop, cancel the returned future. */
-  public ScheduledFuture<?> start(ScheduledExecutorService timer) {
-    return WorkerThread.repeat(timer, TICK, TICK, this::tick);
-  }
-
-  private void tick() {
+  /** One thread calls this every {@link #TICK}. */
+  public void tick() {
     try {
       if (context.leadership().role() != Leadership.Role.LEADER) {
         succession.reset();

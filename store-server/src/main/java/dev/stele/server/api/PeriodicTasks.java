@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import dev.stele.server.common.WorkerThread;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs periodic tasks from one timer. With a timer each, they would wake the thread in turn. */
+final class PeriodicTasks {
+  static final Duration TICK = Duration.ofMillis(100);
+
+  private static final Logger LOG = LoggerFactory.getLogger(PeriodicTasks.class);
+
+  private final List<Task> tasks = new ArrayList<>();
+  private long ticks;
+
+  private record Task(long period, Runnable work) {}
+
+  /** Call this before {@link #start}. The period is rounded down to whole ticks. */
+  PeriodicTasks every(Duration period, Runnable work) {
+    tasks.add(new Task(Math.max(1, period.dividedBy(TICK)), work));
+    return this;
+  }
+
+  /** Runs each task now, and then periodically until the returned future is cancelled. */
+  ScheduledFuture<?> start(ScheduledExecutorService timer) {
+    return WorkerThread.repeat(timer, Duration.ZERO, TICK, this::tick);
+  }
+
+  void tick() {
+    for (Task task : tasks) {
+      try {
+        if (ticks % task.period() == 0) {
+          task.work().run();
+        }
+      } catch (RuntimeException e) {
+        LOG.error("a periodic task of the API server failed, and will run again", e);
+      }
+    }
+    ticks++;
+  }
+}

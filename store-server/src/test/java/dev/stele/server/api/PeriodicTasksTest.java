@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+final class PeriodicTasksTest {
+  @Test
+  void eachTaskKeepsItsPeriodEvenIfAnotherFails() {
+    StringBuilder runs = new StringBuilder();
+    PeriodicTasks tasks =
+        new PeriodicTasks()
+            .every(
+                PeriodicTasks.TICK.multipliedBy(3),
+                () -> {
+                  runs.append('a');
+                  throw new IllegalStateException("expected by the test");
+                })
+            .every(PeriodicTasks.TICK, () -> runs.append('b'));
+
+    for (int i = 0; i < 4; i++) {
+      tasks.tick();
+    }
+
+    assertThat(runs).hasToString("abbbab");
+  }
+}
