@@ -70,7 +70,8 @@ public final class ChangeQueue implements ChangeListener {
       return;
     }
     boolean some = false;
-    for (Change change : changes) {
+    for (int i = 0; i < changes.size(); i++) {
+      Change change = changes.get(i);
       if (change.key().kind().equals(kind)) {
         add(change);
         some = true;

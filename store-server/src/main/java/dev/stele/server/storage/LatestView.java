@@ -110,7 +110,8 @@ final class LatestView implements View {
   /** Updates the caches. Call before snapshots can see the effects. */
   void committed(EntryEffects effects) {
     boolean isWide = effects.changes().size() > WIDE_CHANGES;
-    for (Change change : effects.changes()) {
+    for (int i = 0; i < effects.changes().size(); i++) {
+      Change change = effects.changes().get(i);
       Optional<Row> written = Optional.of(change.row());
       if (offHeapRows.put(change.key(), written) || isWide) {
         rows.remove(change.key());
@@ -128,7 +129,8 @@ final class LatestView implements View {
         rights.clear();
       }
     }
-    for (SessionChange change : effects.sessions()) {
+    for (int i = 0; i < effects.sessions().size(); i++) {
+      SessionChange change = effects.sessions().get(i);
       sessions.put(change.id(), change.after());
     }
   }

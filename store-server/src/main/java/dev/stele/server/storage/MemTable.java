@@ -88,13 +88,15 @@ final class MemTable {
    */
   long overlay(EntryEffects effects, long stamp, boolean onlyLatestIsRead) {
     long taken = 0;
-    for (Change change : effects.changes()) {
+    for (int i = 0; i < effects.changes().size(); i++) {
+      Change change = effects.changes().get(i);
       changes.append(change);
       boolean creates = change instanceof Change.Put put && put.creates();
       rows.put(change.key(), change.row(), creates, stamp, onlyLatestIsRead);
       taken += sizeBytes(change);
     }
-    for (SessionChange session : effects.sessions()) {
+    for (int i = 0; i < effects.sessions().size(); i++) {
+      SessionChange session = effects.sessions().get(i);
       Optional<Session> before =
           sessions.put(session.id(), session.after(), stamp, onlyLatestIsRead);
       // A replaced row stays in memory as long as a reader may need it.

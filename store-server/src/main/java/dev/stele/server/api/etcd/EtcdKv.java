@@ -203,12 +203,13 @@ public final class EtcdKv {
     TxnReads most = TxnReads.atMost(request);
     // A compaction right after the write must not remove the history that its response needs.
     long oldest = Math.min(context.store().meta().revision(), most.oldestRevision());
-    Runnable release = most.any() ? context.watches().holdHistory(oldest) : () -> {};
-    return EtcdLeader.then(
+    Runnable release = most.any() ? context.watches().holdHistory(oldest) : null;
+    CompletableFuture<CallResult<R>> response =
+        EtcdLeader.then(
             writes.txn(call, request),
             outcome ->
-                respond(call, op, op.hasRequestTxn() ? outcome : outcome.steps().get(0), sender))
-        .whenComplete((result, thrown) -> release.run());
+                respond(call, op, op.hasRequestTxn() ? outcome : outcome.steps().get(0), sender));
+    return release == null ? response : response.whenComplete((result, thrown) -> release.run());
   }
 
   private <R> CompletableFuture<CallResult<R>> respond(

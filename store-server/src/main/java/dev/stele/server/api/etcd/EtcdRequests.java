@@ -99,8 +99,8 @@ final class EtcdRequests {
       return List.of();
     }
     List<B> to = new ArrayList<>(from.size());
-    for (A each : from) {
-      to.add(convert.apply(each));
+    for (int i = 0; i < from.size(); i++) {
+      to.add(convert.apply(from.get(i)));
     }
     return to;
   }

@@ -31,7 +31,8 @@ record TxnReads(boolean any, boolean scans, long oldestRevision) {
 
   private static TxnReads atMost(List<RequestOp> branch) {
     TxnReads all = NONE;
-    for (RequestOp op : branch) {
+    for (int i = 0; i < branch.size(); i++) {
+      RequestOp op = branch.get(i);
       all = all.and(op.hasRequestTxn() ? atMost(op.getRequestTxn()) : ofStep(op));
     }
     return all;

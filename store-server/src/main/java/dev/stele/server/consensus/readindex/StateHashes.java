@@ -123,7 +123,8 @@ public final class StateHashes {
 
     /** An entry, or a part of one, was committed to the store. */
     public void changed(EntryEffects effects) {
-      for (ChangeListener listener : listeners) {
+      for (int i = 0; i < listeners.size(); i++) {
+        ChangeListener listener = listeners.get(i);
         listener.committed(effects.changes(), effects.meta());
       }
     }

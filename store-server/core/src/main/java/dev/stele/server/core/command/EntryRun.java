@@ -30,7 +30,7 @@ import java.util.function.Consumer;
  */
 public final class EntryRun {
   private final WorkMeter meter = new WorkMeter();
-  private final List<Change> changes = new ArrayList<>();
+  private final List<Change> changes = new ArrayList<>(1);
   private final OverlayView view;
   private final Stamp stamp;
   private final boolean isMetered;
@@ -50,7 +50,7 @@ public final class EntryRun {
         isMetered && base.meta().featureLevel() < FeatureLevels.FREE_TOMBSTONES;
     view = new OverlayView(new MeteredView(base, meter, chargesTombstones));
     if (decided == 0) {
-      view.setMeta(advanced(base.meta(), stamp).at(stamp));
+      view.setMeta(base.meta().at(stamp, advancedTime(base.meta(), stamp)));
     }
   }
 
@@ -142,9 +142,9 @@ public final class EntryRun {
    * Store time is monotonic, and one stamp advances it by at most a second. So a wrong clock can't
    * make anything expire.
    */
-  private static StoreMeta advanced(StoreMeta meta, Stamp stamp) {
+  private static long advancedTime(StoreMeta meta, Stamp stamp) {
     long now = meta.storeTimeMillis();
     long bounded = Math.min(stamp.storeTimeMillis(), now + Limits.STAMP_MAX_ADVANCE_MILLIS);
-    return bounded > now ? meta.withStoreTimeMillis(bounded) : meta;
+    return Math.max(now, bounded);
   }
 }

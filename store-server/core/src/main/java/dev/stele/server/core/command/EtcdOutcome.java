@@ -44,7 +44,9 @@ public record EtcdOutcome(Position start, int changes, boolean succeeded, List<E
     out.putVarint(changes);
     out.putByte(succeeded ? 1 : 0);
     out.putVarint(steps.size());
-    steps.forEach(step -> step.write(out));
+    for (int i = 0; i < steps.size(); i++) {
+      steps.get(i).write(out);
+    }
   }
 
   /** Decodes what {@link #encode} wrote. */
@@ -63,8 +65,9 @@ public record EtcdOutcome(Position start, int changes, boolean succeeded, List<E
     Position start = new Position(revision, in.readSize());
     int changes = in.readSize();
     boolean succeeded = in.readByte() != 0;
-    List<EtcdOutcome> steps = new ArrayList<>();
-    for (int left = in.readSize(); left > 0; left--) {
+    int count = in.readSize();
+    List<EtcdOutcome> steps = count == 0 ? List.of() : new ArrayList<>(1);
+    for (int left = count; left > 0; left--) {
       steps.add(read(in, revision, depth + 1));
     }
     return new EtcdOutcome(start, changes, succeeded, steps);

@@ -121,8 +121,12 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
 
   /** The puts and deletes of a branch, with those of both branches of nested transactions. */
   private static List<Step> writes(List<EtcdStep> branch) {
+    if (branch.isEmpty()) {
+      return List.of();
+    }
     List<Step> steps = new ArrayList<>(branch.size());
-    for (EtcdStep step : branch) {
+    for (int i = 0; i < branch.size(); i++) {
+      EtcdStep step = branch.get(i);
       if (step instanceof Put put) {
         steps.add(new PutStep(EtcdKeys.encode(put.key()), put.value(), ""));
       } else if (step instanceof Delete delete) {
@@ -138,7 +142,8 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
   @Override
   public long weight() {
     long weight = Math.max(weight(then), weight(orElse));
-    for (EtcdCompare compare : compares) {
+    for (int i = 0; i < compares.size(); i++) {
+      EtcdCompare compare = compares.get(i);
       weight += Weight.ofEtcdRange(compare.rangeEnd());
     }
     return Math.max(Weight.ONE_FACT, weight);
@@ -182,7 +187,8 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
   @Override
   public long sizeBytes() {
     long bytes = sizeBytes(then) + sizeBytes(orElse);
-    for (EtcdCompare compare : compares) {
+    for (int i = 0; i < compares.size(); i++) {
+      EtcdCompare compare = compares.get(i);
       bytes += compare.sizeBytes();
     }
     return bytes;

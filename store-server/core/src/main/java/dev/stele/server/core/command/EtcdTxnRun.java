@@ -78,6 +78,9 @@ final class EtcdTxnRun {
         holds = holds(txn.compares().get(i));
       }
       List<EtcdStep> branch = holds ? txn.then() : txn.orElse();
+      if (branch.size() == 1 && refusal == null) {
+        return outcome(start, holds, List.of(run(branch.get(0))));
+      }
       List<EtcdOutcome> steps = new ArrayList<>(branch.size());
       for (int i = 0; i < branch.size() && refusal == null; i++) {
         steps.add(run(branch.get(i)));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.model;
 
-import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -43,6 +42,8 @@ public record StoreMeta(
       new StoreMeta(Optional.empty(), 0, 0, 0, 0, Usage.NONE, 0, SessionUsage.NONE, 0);
 
   private static final int HASH_TYPE = 4;
+  private static final Bytes TIME_LABEL = Bytes.utf8("time");
+  private static final Bytes TIMES_SINCE_LABEL = Bytes.utf8("timesSince");
 
   /** The end of the year 9999. Every time fits into {@link BinaryWriter#TIME_BYTES}. */
   private static final long TIME_MAX_MILLIS = 253_402_300_799_999L;
@@ -202,6 +203,11 @@ public record StoreMeta(
 
   /** The store at the wall-clock time of {@code stamp}, unless its own time is later. */
   public StoreMeta at(Stamp stamp) {
+    return at(stamp, storeTimeMillis);
+  }
+
+  /** The same with a new store time. */
+  public StoreMeta at(Stamp stamp, long newStoreTimeMillis) {
     long millis = Math.max(timeMillis, Math.min(stamp.wallClockMillis(), TIME_MAX_MILLIS));
     long since =
         timesSinceMillis == 0 && featureLevel >= FeatureLevels.TIMES_START
@@ -209,14 +215,14 @@ public record StoreMeta(
             : timesSinceMillis;
     if (featureLevel < FeatureLevels.CHANGE_TIMES
         || (millis == timeMillis && since == timesSinceMillis)) {
-      return this;
+      return newStoreTimeMillis == storeTimeMillis ? this : withStoreTimeMillis(newStoreTimeMillis);
     }
     return new StoreMeta(
         identity,
         featureLevel,
         revision,
         floor,
-        storeTimeMillis,
+        newStoreTimeMillis,
         usage,
         kindsRevision,
         sessions,
@@ -336,14 +342,12 @@ public record StoreMeta(
       print.add("etcdCompacted").add(etcdCompacted);
     }
     if (timeMillis > 0) {
-      print.add("time").add(timeMillis);
+      print.add(TIME_LABEL).add(timeMillis);
     }
     if (timesSinceMillis > 0) {
-      print.add("timesSince").add(timesSinceMillis);
+      print.add(TIMES_SINCE_LABEL).add(timesSinceMillis);
     }
-    for (Map.Entry<String, Long> kind : usage.byKind().entrySet()) {
-      print.add(kind.getKey()).add(kind.getValue());
-    }
+    usage.byKind().forEach((kind, facts) -> print.add(kind).add(facts));
     if (hasTenants()) {
       tenants.forEach(
           (name, used) -> print.add(name).add(used.facts()).add(used.bytes()).add(used.leases()));

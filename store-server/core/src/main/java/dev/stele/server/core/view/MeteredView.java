@@ -15,6 +15,7 @@ import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.StoreMeta;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The store as the commands of one log entry see it. It charges every row to the entry's meter.
@@ -29,7 +30,10 @@ public final class MeteredView implements View {
 
   private final View store;
   private final WorkMeter meter;
-  private final GapScanner scanner;
+  private final long hiddenThrough;
+
+  /** Made at the first scan: most entries have none. */
+  private @Nullable GapScanner scanner;
 
   /**
    * @param chargesTombstones if false, scans hide all tombstones, which no command needs
@@ -37,7 +41,7 @@ public final class MeteredView implements View {
   public MeteredView(View store, WorkMeter meter, boolean chargesTombstones) {
     this.store = store;
     this.meter = meter;
-    scanner = new GapScanner(store, chargesTombstones ? store.meta().floor() : Long.MAX_VALUE);
+    hiddenThrough = chargesTombstones ? store.meta().floor() : Long.MAX_VALUE;
   }
 
   @Override
@@ -83,6 +87,9 @@ public final class MeteredView implements View {
   @Override
   public void scan(KeyRange range, RowVisitor visitor) {
     meter.visited(0);
+    if (scanner == null) {
+      scanner = new GapScanner(store, hiddenThrough);
+    }
     scanner.scan(
         range,
         RowVisitor.acceptingHeads(

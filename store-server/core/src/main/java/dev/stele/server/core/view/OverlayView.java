@@ -159,7 +159,7 @@ public final class OverlayView implements View {
    * first change.
    */
   public List<SessionChange> sessionChanges() {
-    return new ArrayList<>(sessions.values());
+    return sessions.isEmpty() ? List.of() : new ArrayList<>(sessions.values());
   }
 
   /** Whether the row of {@code key} comes from this overlay and not from the base view. */
