@@ -9,7 +9,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Checks the deadlines and retries of all requests that wait in this node's consensus. One thread
- * checks them every {@link #INTERVAL_MILLIS} while anything waits, and sleeps otherwise.
+ * checks them every {@link #INTERVAL_MILLIS} while anything waits, and sleeps otherwise. It checks
+ * less often while there are only {@link #armFor distant deadlines}.
  *
  * <p>A timer for each command or read would cost more than the command, and most never reach their
  * deadline. So a deadline may be noticed up to one interval late, but never early.
@@ -20,9 +21,15 @@ public final class DeadlineSweeper implements AutoCloseable {
 
   private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(INTERVAL_MILLIS);
 
+  private static final long SLOW_INTERVAL_NANOS = 20 * INTERVAL_NANOS;
+
   private final Ticker ticker;
   private final List<Swept> swept = new CopyOnWriteArrayList<>();
   private final WorkerThread thread;
+  private volatile boolean hasDistantDeadline;
+
+  /** Whether the thread will sweep again without being woken. */
+  private volatile boolean polling;
 
   public DeadlineSweeper(Ticker ticker, FaultPolicy faults) {
     this.ticker = ticker;
@@ -51,6 +58,17 @@ public final class DeadlineSweeper implements AutoCloseable {
    */
   public void arm() {
     thread.wake();
+  }
+
+  /**
+   * Like {@link #arm}, for a request that needs no sweep before {@code deadlineNanos}. It lasts
+   * until the next sweep, which calls this again if the request is still pending.
+   */
+  public void armFor(long deadlineNanos) {
+    hasDistantDeadline = true;
+    if (!polling || deadlineNanos - ticker.nanos() < 2 * SLOW_INTERVAL_NANOS) {
+      arm();
+    }
   }
 
   /** Starts the thread. */
@@ -90,6 +108,13 @@ public final class DeadlineSweeper implements AutoCloseable {
    */
   private long step() {
     thread.rest(INTERVAL_NANOS);
-    return sweep() ? 0 : WorkerThread.UNTIL_WOKEN;
+    boolean keepsPolling = hasDistantDeadline;
+    hasDistantDeadline = false;
+    // Before the sweep: a request that still saw the old value is visible to it.
+    polling = keepsPolling;
+    if (sweep()) {
+      return 0;
+    }
+    return keepsPolling ? SLOW_INTERVAL_NANOS - INTERVAL_NANOS : WorkerThread.UNTIL_WOKEN;
   }
 }

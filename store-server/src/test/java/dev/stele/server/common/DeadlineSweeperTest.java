@@ -65,6 +65,32 @@ final class DeadlineSweeperTest {
   }
 
   @Test
+  void distantDeadlineIsNoticedWithoutAnotherWakeUp() {
+    ManualTicker ticker = new ManualTicker();
+    long deadline = ticker.in(60_000);
+    AtomicInteger rounds = new AtomicInteger();
+    CompletableFuture<Void> expired = new CompletableFuture<>();
+    try (DeadlineSweeper sweep = new DeadlineSweeper(ticker, FAULTS)) {
+      sweep.add(
+          now -> {
+            rounds.incrementAndGet();
+            if (now - deadline >= 0) {
+              expired.complete(null);
+            } else {
+              sweep.armFor(deadline);
+            }
+            return false;
+          });
+      sweep.start();
+      await().until(() -> rounds.get() > 3);
+
+      ticker.advanceMillis(60_000);
+
+      assertThat(expired).succeedsWithin(Duration.ofSeconds(10));
+    }
+  }
+
+  @Test
   void closeEndsAllWaiters() {
     ManualTicker ticker = new ManualTicker();
     DeadlineSweeper sweep = new DeadlineSweeper(ticker, FAULTS);
