@@ -321,7 +321,7 @@ storage:
   # Flush the store after this many changes. The three flush settings limit how much log a node
   # replays after a crash.
   # STELE_STORAGE_FLUSH_COMMANDS: an integer from 1 to 10000000
-  flush-commands: 30000
+  flush-commands: 10000
 
   # Flush the store after this many bytes of facts.
   # STELE_STORAGE_FLUSH_BYTES: a size from 64KiB to 4GiB

@@ -96,7 +96,7 @@ public record StorageSettings(
   /** The default settings. */
   public static StorageSettings defaults() {
     return new StorageSettings(
-        96 * MIB, 8 * MIB, 8 * MIB, Compression.LZ4, 2, 30_000, 32 * MIB, 10_000);
+        96 * MIB, 8 * MIB, 8 * MIB, Compression.LZ4, 2, 10_000, 32 * MIB, 10_000);
   }
 
   private static void require(String setting, long value, long least, long most) {

@@ -58,10 +58,10 @@ final class ConfigLoaderTest {
     }
   }
 
-  /** Leaves out two caches, whose default sizes changed in 0.4.0. They affect only speed. */
+  /** Leaves out the defaults that changed in 0.4.0 and 1.0.0. They affect only speed and memory. */
   private static List<String> effective(ConfigSources sources) {
     return ConfigLoader.load(sources).values().stream()
-        .filter(value -> !value.key().matches("storage.(row|block)-cache"))
+        .filter(value -> !value.key().matches("storage.((row|block)-cache|flush-commands)"))
         .map(value -> value.key() + " = " + value.value())
         .toList();
   }
