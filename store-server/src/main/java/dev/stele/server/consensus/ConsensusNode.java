@@ -45,6 +45,7 @@ import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -120,7 +121,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
             identity,
             host.lifecycle(),
             store,
-            new AfterCommit(hashes, listeners, applied),
+            afterCommit(hashes, applied),
             ticker,
             meters,
             faults,
@@ -169,6 +170,12 @@ public final class ConsensusNode implements Replication, AutoCloseable {
           .exceptionallyCompose(failed -> overApi)
           .applyToEither(overApi.exceptionallyCompose(failed -> overRaft), answer -> answer);
     };
+  }
+
+  private AfterCommit afterCommit(StateHashes hashes, AppliedIndex applied) {
+    List<ChangeListener> notified = new ArrayList<>(listeners);
+    notified.add((changes, meta) -> wantCommitsIfAwaited());
+    return new AfterCommit(hashes, notified, applied);
   }
 
   private QuorumClock wallClock(String ownRaftId, MeterRegistry meters) {
@@ -280,7 +287,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     sweeper.start();
     raft.start();
     channels.follow(raft.cluster());
-    proposer.start();
+    proposer.start(raft.senderThread());
     metrics.bind();
     health.start();
     membership.start();
@@ -481,15 +488,22 @@ public final class ConsensusNode implements Replication, AutoCloseable {
       if (overloaded.getAsBoolean()) {
         raft.electionTimeouts().overloaded();
       }
-      if (listeners.stream().anyMatch(ChangeListener::isAwaited)) {
-        raft.wantCommits();
-      }
+      wantCommitsIfAwaited();
       bootstrap.maintain();
       noOps.maintain();
       metrics.refresh();
     } catch (RuntimeException e) {
       if (!closed.get()) {
         faults.fatal("Raft maintenance failed", e);
+      }
+    }
+  }
+
+  /** Runs after each entry too, so that a new watcher need not wait for the next maintenance. */
+  private void wantCommitsIfAwaited() {
+    for (int i = 0; i < listeners.size(); i++) {
+      if (listeners.get(i).isAwaited()) {
+        raft.wantCommits();
       }
     }
   }

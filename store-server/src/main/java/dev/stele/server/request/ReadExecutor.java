@@ -164,6 +164,7 @@ public final class ReadExecutor {
       // to learn whether it exists.
       return context.readIndex().linearizable(call.deadlineNanos());
     }
+    context.readIndex().readLocally();
     return CompletableFuture.completedFuture(new ReadIndex.Admitted());
   }
 
@@ -366,6 +367,7 @@ public final class ReadExecutor {
     /** Starts the reads. No more may be added. */
     public void start() {
       if (!local.isEmpty()) {
+        context.readIndex().readLocally();
         execute(local);
       }
       if (!linearizable.isEmpty()) {

@@ -33,6 +33,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -43,6 +44,7 @@ import org.junit.jupiter.api.Test;
 final class ReadsTest {
   private TestNode node;
   private final List<String> asked = new ArrayList<>();
+  private final AtomicInteger localReads = new AtomicInteger();
 
   @BeforeEach
   void start() throws IOException {
@@ -79,6 +81,14 @@ final class ReadsTest {
     assertThat(response.hasFact()).isTrue();
     assertThat(response.getHeader().getLeaderContactAgeMillis()).isEqualTo(12_345);
     assertThat(response.getHeader().getLeader()).isEmpty();
+  }
+
+  @Test
+  void everyKindOfLocalReadAsksForFreshState() {
+    node.facts().get(get("desired/a").setRead(local()).build());
+    node.facts().list(list("desired/").setRead(local()).build());
+    node.facts().history(history("desired/a").setRead(local()).build());
+    assertThat(localReads).hasValue(3);
   }
 
   private void put5OnTheStore() {
@@ -293,6 +303,11 @@ final class ReadsTest {
     public CompletableFuture<Admission> atLeast(long revision, long deadlineNanos) {
       asked.add("atLeast " + revision);
       return CompletableFuture.completedFuture(new Admitted());
+    }
+
+    @Override
+    public void readLocally() {
+      localReads.incrementAndGet();
     }
   }
 

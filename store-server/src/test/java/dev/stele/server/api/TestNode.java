@@ -384,6 +384,11 @@ final class TestNode implements AutoCloseable {
     public CompletableFuture<Admission> atLeast(long revision, long deadlineNanos) {
       return gate.atLeast(revision, deadlineNanos);
     }
+
+    @Override
+    public void readLocally() {
+      gate.readLocally();
+    }
   }
 
   private final class Answers implements PeerQueries {

@@ -21,6 +21,9 @@ public interface ReadIndex {
   /** Admits a read once this node has applied {@code revision}. */
   CompletableFuture<Admission> atLeast(long revision, long deadlineNanos);
 
+  /** A client reads this node's state as it is, so a follower should keep it fresh. Cheap. */
+  default void readLocally() {}
+
   /** Whether the read may continue. */
   sealed interface Admission {}
 

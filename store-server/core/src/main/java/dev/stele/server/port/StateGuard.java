@@ -86,6 +86,11 @@ public final class StateGuard {
             .map(StateGuard::denied)
             .orElseGet(() -> gate.atLeast(revision, deadlineNanos));
       }
+
+      @Override
+      public void readLocally() {
+        gate.readLocally();
+      }
     };
   }
 

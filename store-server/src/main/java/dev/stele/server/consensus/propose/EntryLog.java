@@ -4,8 +4,8 @@ package dev.stele.server.consensus.propose;
 /** The Raft log, as the proposer sees it. */
 public interface EntryLog {
   /**
-   * Appends one entry. May block until it is appended at this node. Called by one thread, so the
-   * log order is the call order. The outcome is reported to {@code batch}.
+   * Appends one entry. Does not wait for the disk. Called by one thread, so the log order is the
+   * call order. The outcome is reported to {@code batch}.
    */
   void submit(ProposedEntry batch);
 }

@@ -235,6 +235,9 @@ final class ProposalQueue {
     /** Goes into the log with the command. Set before it is queued. */
     @Nullable TraceContext trace;
 
+    /** Set before it is queued, and dropped once it is in an entry. */
+    EntryCodec.@Nullable Prepared prepared;
+
     /** Set by the queue before the command is visible to other threads there. */
     private long turn;
 
@@ -459,6 +462,11 @@ final class ProposalQueue {
 
     int bytes() {
       return bytes;
+    }
+
+    /** Until the entry is visible to the sweeper's thread, and then for that thread. */
+    long earliestDeadlineNanos() {
+      return earliestDeadlineNanos;
     }
 
     long submittedNanos() {

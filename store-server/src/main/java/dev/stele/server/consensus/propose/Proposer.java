@@ -4,6 +4,7 @@ package dev.stele.server.consensus.propose;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.common.RetryDelay;
 import dev.stele.server.consensus.entry.EntryCodec;
+import dev.stele.server.consensus.entry.EntryCodec.Prepared;
 import dev.stele.server.consensus.entry.TraceCodec;
 import dev.stele.server.consensus.propose.ProposalQueue.EntrySize;
 import dev.stele.server.consensus.propose.ProposalQueue.InFlight;
@@ -35,22 +36,29 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Proposes commands to the log. One thread batches all queued commands into entries, because an
- * entry has a high fixed cost.
+ * Proposes commands to the log. It batches all queued commands into entries, because an entry has a
+ * high fixed cost. It runs on the thread that sends entries to the followers, which saves a
+ * handoff.
  *
  * <p>The entries in flight determine the batch size. With nothing in flight, queued commands are
  * sent at once, so a single client never waits for others. While the pipeline is full, commands
@@ -76,6 +84,9 @@ public final class Proposer implements CommandLog, AutoCloseable {
 
   /** The objects of a command in flight. */
   private static final long COMMAND_BYTES = 1 << 10;
+
+  /** A larger command's message could take much memory in the queue, so it is built again. */
+  private static final int PREPARED_MAX_BYTES = 8 << 10;
 
   /** How long closing waits for an append to return. */
   private static final long CLOSE_MILLIS = 5_000;
@@ -107,8 +118,17 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private final AtomicInteger entriesInFlight = new AtomicInteger();
   private final AtomicInteger commandsInFlight = new AtomicInteger();
   private final AtomicLong entriesDecided = new AtomicLong();
-  private final AtomicBoolean asleep = new AtomicBoolean();
-  private final Thread thread = new Thread(this::run, "stele-proposer");
+  private final AtomicBoolean runQueued = new AtomicBoolean();
+  private final Runnable run = this::run;
+
+  /** Held during a run, so that closing can wait for it. */
+  private final Lock running = new ReentrantLock();
+
+  private volatile @Nullable ScheduledExecutorService thread;
+
+  /** The timer that ends a {@link Linger}. Guarded by {@link #running}. */
+  private @Nullable Future<?> lingerEnd;
+
   private volatile boolean closed;
 
   /** Whether an entry that may defer commands is in flight. */
@@ -157,7 +177,6 @@ public final class Proposer implements CommandLog, AutoCloseable {
         Counter.builder("stele.proposer.deferred")
             .description("Writes moved to a later log entry because an entry used its work budget")
             .register(meters);
-    thread.setDaemon(true);
     sweeper.add(this::sweep);
   }
 
@@ -168,9 +187,10 @@ public final class Proposer implements CommandLog, AutoCloseable {
     return inFlight.stream().mapToLong(it -> 2L * it.bytes() + COMMAND_BYTES * it.size()).sum();
   }
 
-  /** Starts the thread. */
-  public void start() {
-    thread.start();
+  /** Starts proposing on {@code thread}, which the caller owns. */
+  public void start(ScheduledExecutorService thread) {
+    this.thread = thread;
+    wake();
   }
 
   /**
@@ -215,7 +235,8 @@ public final class Proposer implements CommandLog, AutoCloseable {
     if (closed || leadership.role() != Leadership.Role.LEADER) {
       return CompletableFuture.completedFuture(notLeader(leadership.standing()));
     }
-    int bytes = EntryCodec.encodedBytes(command);
+    Prepared prepared = new Prepared(command);
+    int bytes = prepared.bytes();
     if (bytes > maxBytes(command)) {
       return CompletableFuture.completedFuture(new Proposal.Decided(tooLarge(command, bytes)));
     }
@@ -227,10 +248,12 @@ public final class Proposer implements CommandLog, AutoCloseable {
     bytes += isTraced ? TraceCodec.MAX_BYTES : 0;
     Pending pending =
         new Pending(command, bytes, deadlineNanos, entriesDecided.get(), origin, stages);
+    pending.prepared = bytes <= PREPARED_MAX_BYTES ? prepared : null;
     pending.trace = isTraced ? stages.trace() : null;
     for (Pending displaced : queue.offer(pending)) {
       displaced.complete(overloaded("too many writes are queued"));
     }
+    sweeper.armFor(deadlineNanos);
     queued();
     return pending;
   }
@@ -251,9 +274,12 @@ public final class Proposer implements CommandLog, AutoCloseable {
   }
 
   private void queued() {
-    sweeper.arm();
-    if (asleep.get() && worthSending()) {
-      wake();
+    if (!runQueued.get()) {
+      if (worthSending()) {
+        wake();
+      } else {
+        sweeper.arm();
+      }
     }
     if (closed) {
       // close() may have missed it.
@@ -268,9 +294,10 @@ public final class Proposer implements CommandLog, AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    LockSupport.unpark(thread);
     try {
-      thread.join(CLOSE_MILLIS);
+      if (running.tryLock(CLOSE_MILLIS, TimeUnit.MILLISECONDS)) {
+        running.unlock();
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -279,32 +306,39 @@ public final class Proposer implements CommandLog, AutoCloseable {
     inFlight.forEach(entry -> entry.completeAll(unknown));
   }
 
+  /** Takes one step, so that the thread can send each entry before the next is encoded. */
   private void run() {
+    // First: other threads make a step possible, and then check whether a run is queued.
+    runQueued.set(false);
+    running.lock();
     try {
-      while (!closed) {
-        if (step()) {
-          continue;
-        }
-        asleep.set(true);
-        // Avoids a lost wake-up: other threads first make a step possible and then check whether
-        // this thread is asleep. This thread first marks itself asleep and then checks for a step
-        // again.
-        if (!step() && !closed) {
-          pause();
-        }
-        asleep.set(false);
+      boolean progressed = !closed && step();
+      if (closed || queue.isEmpty()) {
+        return;
       }
+      sweeper.arm();
+      if (progressed) {
+        wake();
+      } else {
+        wakeAfterLinger();
+      }
+    } catch (RejectedExecutionException raftStopped) {
+      closed = true;
+      refuseWaiting();
     } catch (RuntimeException | Error e) {
       faults.fatal("the proposer failed", e);
+    } finally {
+      running.unlock();
     }
   }
 
-  private void pause() {
-    long nanos = queue.isEmpty() ? 0 : lingerNanos();
+  private void wakeAfterLinger() {
+    long nanos = lingerNanos();
     if (nanos > 0) {
-      LockSupport.parkNanos(this, nanos);
-    } else {
-      LockSupport.park(this);
+      if (lingerEnd != null) {
+        lingerEnd.cancel(false);
+      }
+      lingerEnd = Objects.requireNonNull(thread).schedule(run, nanos, TimeUnit.NANOSECONDS);
     }
   }
 
@@ -356,7 +390,11 @@ public final class Proposer implements CommandLog, AutoCloseable {
     }
     List<Command> commands = new ArrayList<>(gathered.size());
     Map<Integer, TraceContext> traces = Map.of();
-    for (Pending pending : gathered) {
+    List<Prepared> prepared = new ArrayList<>(gathered.size());
+    for (int i = 0; i < gathered.size(); i++) {
+      Pending pending = gathered.get(i);
+      prepared.add(pending.prepared == null ? new Prepared(pending.command()) : pending.prepared);
+      pending.prepared = null;
       if (pending.trace != null) {
         traces = traces.isEmpty() ? new HashMap<>() : traces;
         traces.put(commands.size(), pending.trace);
@@ -365,16 +403,17 @@ public final class Proposer implements CommandLog, AutoCloseable {
       pending.stages().enter(Stage.COMMIT, now);
     }
     Stamp stamp = clock.next(term);
-    byte[] encoded = TraceCodec.wrap(EntryCodec.encode(stamp, commands), traces);
+    byte[] encoded = TraceCodec.wrap(EntryCodec.encodePrepared(stamp, prepared), traces);
     ProposedEntry batch = new ProposedEntry(stamp, commands, traces, encoded);
     InFlight entry = new InFlight(gathered, batch.encoded().length, now);
     awaitsDeferrals = entry.mayDefer();
     entriesInFlight.incrementAndGet();
     commandsInFlight.addAndGet(entry.size());
+    long deadlineNanos = entry.earliestDeadlineNanos();
     inFlight.add(entry);
     linger.sent(commandsInFlight.get() + queue.commands(), now);
     // A sweep may just have found these commands neither waiting nor in flight, and stopped.
-    sweeper.arm();
+    sweeper.armFor(deadlineNanos);
     batchSizes.record(entry.size());
     CompletableFuture<Void> unused =
         batch.outcome().thenAccept(outcome -> completed(entry, outcome));
@@ -418,12 +457,15 @@ public final class Proposer implements CommandLog, AutoCloseable {
 
   private boolean sweep(long nowNanos) {
     queue.takeOut(pending -> pending.isDone() || pending.isLate(nowNanos)).forEach(this::drop);
-    inFlight.forEach(entry -> entry.expire(nowNanos));
+    for (InFlight entry : inFlight) {
+      entry.expire(nowNanos);
+      sweeper.armFor(entry.earliestDeadlineNanos());
+    }
     if (!queue.isEmpty()) {
       // The proposer may not have been notified of a leadership change.
       wake();
     }
-    return !queue.isEmpty() || !inFlight.isEmpty();
+    return !queue.isEmpty();
   }
 
   private void drop(Pending late) {
@@ -464,8 +506,14 @@ public final class Proposer implements CommandLog, AutoCloseable {
   }
 
   private void wake() {
-    if (asleep.get() && asleep.compareAndSet(true, false)) {
-      LockSupport.unpark(thread);
+    ScheduledExecutorService started = thread;
+    if (started != null && !runQueued.getAndSet(true)) {
+      try {
+        started.execute(run);
+      } catch (RejectedExecutionException raftStopped) {
+        closed = true;
+        refuseWaiting();
+      }
     }
   }
 }

@@ -3,79 +3,109 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.consensus.propose.EntryLog;
 import dev.stele.server.consensus.propose.ProposedEntry;
-import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
-import java.io.IOException;
-import java.util.Set;
+import dev.stele.server.consensus.ratis.transport.TransportType;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
-import org.apache.ratis.protocol.RaftClientReply;
-import org.apache.ratis.protocol.RaftClientRequest;
-import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.apache.ratis.util.LifeCycle;
+import org.jspecify.annotations.Nullable;
 
-/** Submits this leader's entries to Ratis, and gives each an outcome. Any thread. */
+/**
+ * Appends this leader's entries to Ratis's log. Ratis's client interface would add a retry cache,
+ * limits and a reply to each entry, all of which the proposer has already.
+ */
 final class RatisEntryLog implements EntryLog {
-  private final RaftServer server;
-  private final RaftGroupId groupId;
-  private final RaftClientAsynchronousProtocol writes;
+  private static final String STOPPING = "this node is stopping";
+
+  private final RaftServer.Division division;
+  private final AppendedEntries appended;
   private final ClientId client;
   private final LongSupplier callIds;
-  private final Set<ProposedEntry> inFlight = ConcurrentHashMap.newKeySet();
   private volatile boolean closing;
 
   RatisEntryLog(
-      RaftServer server, RaftServer.Division division, ClientId client, LongSupplier callIds) {
-    this.server = server;
-    this.groupId = division.getMemberId().getGroupId();
-    // The server would hand each write over to a thread, and wait for it.
-    this.writes = division instanceof RaftClientAsynchronousProtocol direct ? direct : server;
+      RaftServer.Division division,
+      AppendedEntries appended,
+      ClientId client,
+      LongSupplier callIds) {
+    this.division = division;
+    this.appended = appended;
     this.client = client;
     this.callIds = callIds;
   }
 
   @Override
   public void submit(ProposedEntry batch) {
-    inFlight.add(batch);
-    // The entry gets an outcome on every path below. If it has one already, nothing changes.
-    CompletableFuture<ProposedEntry.Outcome> unusedFate =
-        batch.outcome().whenComplete((outcome, never) -> inFlight.remove(batch));
-    if (closing) {
-      batch.failed("this node is stopping");
-      return;
+    // Also before the lock, which Ratis can hold for seconds after it has stopped leading.
+    String refusal = refusal(batch);
+    if (refusal == null) {
+      // Ratis changes its role and term, and appends its own entries, under this lock.
+      synchronized (division) {
+        refusal = refusal(batch);
+        if (refusal == null) {
+          refusal = append(batch);
+        }
+      }
     }
-    RaftClientRequest request =
-        RaftClientRequest.newBuilder()
-            .setClientId(client)
-            .setServerId(server.getId())
-            .setGroupId(groupId)
-            .setCallId(callIds.getAsLong())
-            .setMessage(BatchMessage.of(batch))
-            .setType(RaftClientRequest.writeRequestType())
-            .build();
-    try {
-      CompletableFuture<RaftClientReply> unusedReply =
-          writes
-              .submitClientRequestAsync(request)
-              .whenComplete((reply, e) -> ended(batch, reply, e));
-    } catch (IOException | RuntimeException e) {
-      batch.failed(e.toString());
+    if (refusal != null) {
+      batch.failed(refusal);
     }
   }
 
-  private static void ended(ProposedEntry batch, RaftClientReply reply, Throwable thrown) {
-    if (thrown != null) {
-      batch.failed(thrown.toString());
-    } else if (reply.getNotLeaderException() != null) {
-      batch.failed("this node is no longer the leader");
-    } else if (!reply.isSuccess()) {
-      batch.failed(reply.getException().toString());
-    } else {
-      // It was decided when it was applied, before this reply was made.
-      batch.failed("applied by a later leadership of this node");
+  private @Nullable String refusal(ProposedEntry batch) {
+    DivisionInfo info = division.getInfo();
+    if (closing || info.getLifeCycleState() != LifeCycle.State.RUNNING) {
+      return STOPPING;
     }
+    if (!info.isLeader() || !info.isLeaderReady()) {
+      return "this node is no longer the leader";
+    }
+    if (TransportType.isTransferring(division)) {
+      return "this node is transferring leadership";
+    }
+    return batch.encoded().length > RatisProperties.LARGEST_APPEND.getSize() - (1 << 10)
+        ? "the entry is too large for the Raft log"
+        : null;
+  }
+
+  /** Returns null, or why the entry is not appended. */
+  private @Nullable String append(ProposedEntry batch) {
+    long term = division.getInfo().getCurrentTerm();
+    if (!batch.reachingLog(term)) {
+      return "the entry was proposed in an earlier term";
+    }
+    RaftLog log = division.getRaftLog();
+    try {
+      long index = log.getNextIndex();
+      appended.add(index, batch);
+      // A failed write stops the node, through StoreStateMachine.notifyLogFailed.
+      CompletableFuture<Long> unusedSynced = log.appendEntry(entry(term, index, batch));
+      TransportType.appended(division, index);
+      return null;
+    } catch (RuntimeException e) {
+      // Otherwise the next entry could get the same index.
+      appended.failAll(e.toString());
+      return e.toString();
+    }
+  }
+
+  private LogEntryProto entry(long term, long index, ProposedEntry batch) {
+    return LogEntryProto.newBuilder()
+        .setTerm(term)
+        .setIndex(index)
+        .setStateMachineLogEntry(
+            StateMachineLogEntryProto.newBuilder()
+                // Ratis needs both to apply the entry.
+                .setClientId(client.toByteString())
+                .setCallId(callIds.getAsLong())
+                .setLogData(UnsafeByteOperations.unsafeWrap(batch.encoded())))
+        .build();
   }
 
   void refuseNew() {
@@ -84,6 +114,6 @@ final class RatisEntryLog implements EntryLog {
 
   /** Call this once Ratis has stopped. */
   void failInFlight() {
-    inFlight.forEach(batch -> batch.failed("this node is stopping"));
+    appended.failAll(STOPPING);
   }
 }

@@ -43,6 +43,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
@@ -71,6 +72,7 @@ public final class RatisNode {
   private final RaftPeerId self;
   private final String memberId;
   private final LogActivity activity = new LogActivity();
+  private final AppendedEntries appended = new AppendedEntries();
   private final HealthRule health = new HealthRule();
   private final Resignation resignation;
   private final StoreStateMachine stateMachine;
@@ -134,7 +136,7 @@ public final class RatisNode {
     this.history = historyGuard(lifecycle, ticker);
     this.stateMachine =
         new StoreStateMachine(
-            store, after, ticker, meters, faults, onLeadership, votes, this::division, settings);
+            store, after, ticker, meters, faults, onLeadership, votes, appended, settings);
     StateAge age = new StateAge(stateMachine::getLastAppliedTermIndex);
     this.server =
         build(
@@ -156,7 +158,7 @@ public final class RatisNode {
                 settings.raftAddresses()));
     this.division = server.getDivision(groupId);
     this.timeouts = ElectionTimeouts.installAt(division, ticker);
-    this.entries = new RatisEntryLog(server, division, client, callIds::incrementAndGet);
+    this.entries = new RatisEntryLog(division, appended, client, callIds::incrementAndGet);
     this.status = new RaftStatus(division, age, health, ticker);
     this.leaders = new LeaderLog(settings.selfId(), status);
     this.cluster =
@@ -234,8 +236,7 @@ public final class RatisNode {
       new RaftLogChecker(settings.selfId(), settings.raftDirectory(), group, store.durable()).run();
       stateMachine.afterApply(new AppliedEntryEvictor(division));
       server.start();
-      CommitSignal.replaceAt(division);
-      TransportType.finishAppendsOnLoop(server);
+      TransportType.started(server, CommitSignal.replaceAt(division));
       RaftRoles.begin(division);
     } catch (DamagedLogException e) {
       close();
@@ -246,6 +247,11 @@ public final class RatisNode {
     }
     status.started();
     started = true;
+  }
+
+  /** The thread that sends entries to the followers. It exists from {@link #start} on. */
+  public ScheduledExecutorService senderThread() {
+    return TransportType.senderThread(server);
   }
 
   /** Raft's state, for quorum checks. */
@@ -266,7 +272,7 @@ public final class RatisNode {
     return TransportType.askClock(server, member);
   }
 
-  /** Asks the leader to report each commit at once for the next second. Any thread. */
+  /** For the next second, this node learns of each commit and applies it at once. Any thread. */
   public void wantCommits() {
     TransportType.wantCommits(server);
   }

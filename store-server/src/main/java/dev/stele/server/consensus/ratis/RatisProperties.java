@@ -130,12 +130,10 @@ final class RatisProperties {
   }
 
   private static void flow(RaftProperties properties) {
-    // Entries are capped at 2 MiB by the proposer: a larger one would make the leader step down.
+    // Entries are capped at 2 MiB by the proposer: Ratis could not read a larger one back.
     Log.Appender.setBufferByteLimit(properties, LARGEST_APPEND);
     // Ratis asks for 8 bytes more than an append.
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(LARGEST_APPEND.getSize() + 8));
-    // The proposer's own queue is bounded below this, so that Ratis never has to refuse.
-    RaftServerConfigKeys.Write.setByteLimit(properties, SizeInBytes.valueOf("32MB"));
   }
 
   private static void snapshots(RaftProperties properties) {
@@ -151,11 +149,8 @@ final class RatisProperties {
   }
 
   private static void clientCaches(RaftProperties properties) {
-    // Ratis would keep the reply to every entry for retries, and each client's last write for its
-    // reads. Stele does neither through Ratis, and a cache without a lifetime keeps nothing.
+    // Ratis would keep the reply to every entry for retries. A cache without a lifetime keeps none.
     RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ZERO);
-    RaftServerConfigKeys.Read.ReadAfterWriteConsistent.setWriteIndexCacheExpiryTime(
-        properties, TimeDuration.ZERO);
   }
 
   private static TimeDuration time(Duration duration) {

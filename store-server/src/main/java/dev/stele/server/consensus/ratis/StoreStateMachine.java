@@ -25,7 +25,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientRequest;
@@ -68,16 +67,13 @@ final class StoreStateMachine extends BaseStateMachine {
   private final FaultPolicy faults;
   private final Runnable onLeadership;
   private final VoteSync votes;
-  private final Supplier<RaftServer.Division> division;
+  private final AppendedEntries appended;
   private final Path raftDirectory;
 
   private volatile Optional<SnapshotInfo> snapshot = Optional.empty();
   private volatile boolean broken;
   private volatile Consumer<LogEntryProto> afterApply = entry -> {};
 
-  /**
-   * @param division this node's division; available before the first entry is appended
-   */
   StoreStateMachine(
       StateStore store,
       AfterCommit after,
@@ -86,7 +82,7 @@ final class StoreStateMachine extends BaseStateMachine {
       FaultPolicy faults,
       Runnable onLeadership,
       VoteSync votes,
-      Supplier<RaftServer.Division> division,
+      AppendedEntries appended,
       ConsensusSettings settings) {
     this.store = store;
     this.ticker = ticker;
@@ -95,7 +91,7 @@ final class StoreStateMachine extends BaseStateMachine {
     this.faults = faults;
     this.onLeadership = onLeadership;
     this.votes = votes;
-    this.division = division;
+    this.appended = appended;
     this.raftDirectory = settings.raftDirectory();
     this.applier =
         new LogApplier(store, after, ticker, settings.maxFeatureLevel(), this::noteFormation);
@@ -154,35 +150,14 @@ final class StoreStateMachine extends BaseStateMachine {
             : TermIndex.valueOf(durable.term(), durable.index()));
   }
 
+  /** Refuses Ratis's own clients; see {@link RatisEntryLog}. */
   @Override
   public TransactionContext startTransaction(RaftClientRequest request) {
-    TransactionContext.Builder context =
-        TransactionContext.newBuilder().setStateMachine(this).setClientRequest(request);
-    if (request.getMessage() instanceof BatchMessage message) {
-      return context
-          .setLogData(message.getContent())
-          .setStateMachineContext(message.batch())
-          .build();
-    }
-    return context
+    return TransactionContext.newBuilder()
+        .setStateMachine(this)
+        .setClientRequest(request)
         .build()
         .setException(new StateMachineException("only this node's proposer writes entries"));
-  }
-
-  /**
-   * Until this call it is certain that nothing has happened. Ratis holds its lock here, so the
-   * entry gets the term that is read here.
-   */
-  @Override
-  public TransactionContext preAppendTransaction(TransactionContext context)
-      throws StateMachineException {
-    if (context.getStateMachineContext() instanceof ProposedEntry batch
-        && !batch.reachingLog(division.get().getInfo().getCurrentTerm())) {
-      boolean leaderShouldStepDown = false;
-      throw new StateMachineException(
-          "the entry was proposed in an earlier term", leaderShouldStepDown);
-    }
-    return context;
   }
 
   @Override
@@ -190,7 +165,7 @@ final class StoreStateMachine extends BaseStateMachine {
     LogEntryProto entry = context.getLogEntry();
     LogPosition position = new LogPosition(entry.getTerm(), entry.getIndex());
     if (isAhead(position)) {
-      apply(position, () -> applyCommands(position, context));
+      apply(position, () -> applyCommands(position, entry));
     }
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
     afterApply.accept(entry);
@@ -211,18 +186,23 @@ final class StoreStateMachine extends BaseStateMachine {
     return position.index() > store.applied().index();
   }
 
-  private void applyCommands(LogPosition position, TransactionContext context) {
-    if (context.getStateMachineContext() instanceof ProposedEntry batch) {
+  private void applyCommands(LogPosition position, LogEntryProto logged) {
+    ProposedEntry batch = appended.take(position.term(), position.index());
+    if (batch != null) {
       long startNanos = ticker.nanos();
       List<Result> results = new ArrayList<>(batch.commands().size());
-      applier.decide(
-          position,
-          new DecodedEntry(batch.stamp(), batch.commands(), batch.traces()),
-          results::add);
+      try {
+        applier.decide(
+            position,
+            new DecodedEntry(batch.stamp(), batch.commands(), batch.traces()),
+            results::add);
+      } catch (RuntimeException | Error e) {
+        batch.failed("this node could not apply the entry");
+        throw e;
+      }
       batch.decided(results, ticker.nanos() - startNanos);
     } else {
-      DecodedEntry entry =
-          EntryBytes.decode(context.getLogEntry().getStateMachineLogEntry().getLogData());
+      DecodedEntry entry = EntryBytes.decode(logged.getStateMachineLogEntry().getLogData());
       applier.decide(position, entry, StoreStateMachine::answeredElsewhere);
     }
   }
@@ -288,27 +268,10 @@ final class StoreStateMachine extends BaseStateMachine {
     onLeadership.run();
   }
 
-  /** Pending entries get their outcomes from the failed replies. */
   @Override
   public void notifyNotLeader(Collection<TransactionContext> pending) {
+    appended.failAll("this node is no longer the leader");
     onLeadership.run();
-  }
-
-  /** Carries a batch through Ratis, so that the node that proposed it need not decode it again. */
-  record BatchMessage(ProposedEntry batch, ByteString content) implements Message {
-    static BatchMessage of(ProposedEntry batch) {
-      return new BatchMessage(batch, UnsafeByteOperations.unsafeWrap(batch.encoded()));
-    }
-
-    @Override
-    public ByteString getContent() {
-      return content;
-    }
-
-    @Override
-    public String toString() {
-      return "Batch of " + batch.commands().size();
-    }
   }
 
   /**

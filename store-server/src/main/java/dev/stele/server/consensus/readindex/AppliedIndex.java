@@ -69,6 +69,11 @@ public final class AppliedIndex {
     onWait = listener;
   }
 
+  /** Clients need fresh state, but do not wait for a known index. */
+  void expectWait() {
+    onWait.run();
+  }
+
   /** The last applied entry. */
   public LogPosition position() {
     return position;

@@ -102,6 +102,11 @@ public final class BatchedReadIndex implements ReadIndex {
     return applied.awaitRevision(revision, deadlineNanos);
   }
 
+  @Override
+  public void readLocally() {
+    applied.expectWait();
+  }
+
   /**
    * From now on, denies a read that can't be confirmed on the first attempt, or that waits for a
    * later state while no leader is known. This node is stopping and may never reach a leader again,
@@ -133,6 +138,10 @@ public final class BatchedReadIndex implements ReadIndex {
       return;
     }
     LeaderQueries target = leader.get().equals(memberId) ? self : others;
+    if (!leader.get().equals(memberId)) {
+      // The leader then brings this node up to date during the quorum check, and not after it.
+      applied.expectWait();
+    }
     CompletableFuture<Void> unused =
         target
             .confirmedIndex(leader.get(), batch.begunNanos() + ANSWER_TIMEOUT_NANOS)

@@ -35,14 +35,14 @@ import org.junit.jupiter.api.function.Executable;
  */
 @Tag("integration")
 final class AllocationTest {
-  private static final long PUT_BYTES = 27_500;
+  private static final long PUT_BYTES = 21_000;
   private static final long GET_BYTES = 9_500;
   private static final long EVENT_BYTES = 1_000;
 
   /** Limits for the sum of three nodes under concurrent calls, without the extra quarter. */
   private static final long BUSY_GET_MAX_BYTES = 9_500;
 
-  private static final long BUSY_FOLLOWER_PUT_MAX_BYTES = 32_000;
+  private static final long BUSY_FOLLOWER_PUT_MAX_BYTES = 28_000;
 
   /**
    * These threads allocate per second, not per call, so a busy machine would inflate the result.

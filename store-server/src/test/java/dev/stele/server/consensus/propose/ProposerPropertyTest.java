@@ -31,7 +31,9 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import net.jqwik.api.ForAll;
@@ -54,6 +56,9 @@ final class ProposerPropertyTest {
         throw new AssertionError(what, cause);
       };
 
+  /** Its thread ends when it is idle. */
+  private static final ScheduledExecutorService THREAD = Executors.newScheduledThreadPool(0);
+
   @Property(tries = 30)
   void noCommandIsLostDuplicatedOrReordered(
       @ForAll @IntRange(min = 1, max = 4) int callers,
@@ -67,7 +72,7 @@ final class ProposerPropertyTest {
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS);
         Proposer proposer = proposer(log::add, sweep)) {
       sweep.start();
-      proposer.start();
+      proposer.start(THREAD);
       List<Thread> threads = new ArrayList<>();
       ConcurrentLinkedQueue<Map<CompletableFuture<Proposal>, String>> made =
           new ConcurrentLinkedQueue<>();
@@ -118,7 +123,7 @@ final class ProposerPropertyTest {
                 sweep,
                 FAULTS,
                 new SimpleMeterRegistry())) {
-      proposer.start();
+      proposer.start(THREAD);
       CompletableFuture<Proposal> first = propose(proposer, "desired/first");
       assertThat(log.poll(30, TimeUnit.MILLISECONDS)).isNull();
       standing.set(LEADER);
@@ -138,7 +143,7 @@ final class ProposerPropertyTest {
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS);
         Proposer proposer = proposer(batch -> blocked.join(), sweep)) {
       sweep.start();
-      proposer.start();
+      proposer.start(THREAD);
       CompletableFuture<Proposal> flying =
           proposer.propose(put("desired/a"), Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(1));
       CompletableFuture<Proposal> waiting =
@@ -175,7 +180,7 @@ final class ProposerPropertyTest {
           });
       sweep.start();
       await().until(() -> sweeper.get() != null);
-      proposer.start();
+      proposer.start(THREAD);
 
       CompletableFuture<Proposal> flying = proposer.propose(put("desired/a"), ticker.in(1_000));
       await().atMost(Duration.ofSeconds(10)).until(flying::isDone);

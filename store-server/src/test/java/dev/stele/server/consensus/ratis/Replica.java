@@ -6,7 +6,6 @@ import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
-import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
 import dev.stele.server.consensus.readindex.AppliedIndex;
 import dev.stele.server.consensus.readindex.StateHashes;
 import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
@@ -24,10 +23,6 @@ import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
-import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.RaftClientRequest;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -38,14 +33,11 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
  * periodic work.
  */
 public final class Replica {
-  private static final RaftGroupId GROUP = RaftGroupId.randomId();
-  private static final RaftPeerId SELF = RaftPeerId.valueOf("self");
-
   private final StateStore store;
   private final ScriptedLog log;
   private final StoreStateMachine machine;
   private final LogPurger retention;
-  private final ClientId client = ClientId.randomId();
+  private final AppendedEntries appended = new AppendedEntries();
 
   /** As a start does, up to where the replay begins. */
   public Replica(StateStore store, Path logDirectory, FaultPolicy faults) {
@@ -62,7 +54,7 @@ public final class Replica {
             faults,
             () -> {},
             new VoteSync(DurableFiles.REAL, faults),
-            log::division,
+            appended,
             ConsensusSettings.of(
                 "c", "self", List.of(new NodeAddress("self", "h:1", "h:2")), logDirectory));
     machine.reinitialize();
@@ -99,22 +91,9 @@ public final class Replica {
   /** An entry that this node proposed, as it was waiting for it. */
   public ProposedEntry applyOwn(LogPosition position, Stamp stamp, List<Command> commands)
       throws IOException {
-    log.append(position.index());
     ProposedEntry batch = new ProposedEntry(stamp, commands, EntryCodec.encode(stamp, commands));
-    RaftClientRequest request =
-        RaftClientRequest.newBuilder()
-            .setClientId(client)
-            .setServerId(SELF)
-            .setGroupId(GROUP)
-            .setCallId(position.index())
-            .setMessage(BatchMessage.of(batch))
-            .setType(RaftClientRequest.writeRequestType())
-            .build();
-    TransactionContext context = machine.startTransaction(request);
-    log.term = position.term();
-    machine.preAppendTransaction(context);
-    context.initLogEntry(position.term(), position.index());
-    machine.applyTransaction(context).join();
+    appended.add(position.index(), batch);
+    apply(position, batch.encoded());
     return batch;
   }
 

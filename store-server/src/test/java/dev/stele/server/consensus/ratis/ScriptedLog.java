@@ -16,7 +16,6 @@ import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -36,9 +35,6 @@ final class ScriptedLog {
 
   private final Path current;
   private volatile long last;
-
-  /** In which entries are appended. */
-  volatile long term;
 
   ScriptedLog(Path directory) {
     current = directory.resolve("current");
@@ -124,13 +120,11 @@ final class ScriptedLog {
                         : List.of()));
     RaftStorageDirectory directory =
         fake(RaftStorageDirectory.class, Map.of("getCurrentDir", arguments -> current.toFile()));
-    DivisionInfo info = fake(DivisionInfo.class, Map.of("getCurrentTerm", arguments -> term));
     RaftStorage storage = fake(RaftStorage.class, Map.of("getStorageDir", arguments -> directory));
     return fake(
         RaftServer.Division.class,
         Map.of(
             "getId", arguments -> RaftPeerId.valueOf("self"),
-            "getInfo", arguments -> info,
             "getRaftLog", arguments -> log,
             "getRaftConf", arguments -> configuration,
             "getRaftStorage", arguments -> storage,

@@ -91,6 +91,17 @@ final class BatchedReadIndexTest {
   }
 
   @Test
+  void followerAsksForCommitsBeforeTheLeaderHasAnswered() {
+    List<String> requests = new ArrayList<>();
+    applied.onWait(() -> requests.add("commits"));
+    raft.leader = Optional.of("n1");
+
+    assertThat(read()).isNotDone();
+
+    assertThat(requests).containsExactly("commits");
+  }
+
+  @Test
   void electionDelaysReadButDoesNotFailIt() {
     raft.leader = Optional.empty();
     CompletableFuture<Admission> read = read();

@@ -4,6 +4,7 @@ package dev.stele.server.consensus.ratis.patch;
 import java.io.IOException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.AwaitForSignal;
 
@@ -17,6 +18,9 @@ import org.apache.ratis.util.AwaitForSignal;
 public final class CommitSignal extends AwaitForSignal {
   private final Semaphore given = new Semaphore(0);
 
+  private volatile BooleanSupplier mayDefer = () -> false;
+  private volatile boolean deferred;
+
   private CommitSignal(Object name) {
     super(name);
   }
@@ -26,12 +30,38 @@ public final class CommitSignal extends AwaitForSignal {
   }
 
   /** Replaces Ratis's signal at a node that has started. */
-  public static void replaceAt(RaftServer.Division division) throws IOException {
-    RatisInternals.get().setCommitSignal(division, named(division.getMemberId()));
+  public static CommitSignal replaceAt(RaftServer.Division division) throws IOException {
+    CommitSignal signal = new CommitSignal(division.getMemberId());
+    RatisInternals.get().setCommitSignal(division, signal);
+    return signal;
+  }
+
+  /**
+   * Leaves a commit to the thread's timeout, or to {@link #wakeIfDeferred}, whenever {@code
+   * condition} holds on the thread that signals it.
+   */
+  public void deferWhile(BooleanSupplier condition) {
+    mayDefer = condition;
+  }
+
+  /** Call this after making the condition false. Any thread. */
+  public void wakeIfDeferred() {
+    if (deferred) {
+      wake();
+    }
   }
 
   @Override
   public void signal() {
+    // In this order, so that either this call or wakeIfDeferred wakes the thread.
+    deferred = true;
+    if (!mayDefer.getAsBoolean()) {
+      wake();
+    }
+  }
+
+  private void wake() {
+    deferred = false;
     if (given.availablePermits() == 0) {
       given.release();
     }

@@ -161,11 +161,16 @@ public final class ElectionTimeouts implements DivisionProperties {
   /** Stays long for longer, because Ratis reads it second, and fails if it is below the minimum. */
   @Override
   public TimeDuration maxRpcTimeout() {
+    int factor = backoff().factor();
+    TimeDuration usual = configured.maxRpcTimeout();
     TimeDuration max =
-        choose(configured.maxRpcTimeout().multiply(backoff().factor()), LONG_MAX, HOLD.toNanos());
+        choose(factor == 1 ? usual : usual.multiply(factor), LONG_MAX, HOLD.toNanos());
     TimeDuration min = backedOffMin.get();
+    if (min == null) {
+      return max;
+    }
     backedOffMin.remove();
-    return min == null ? max : TimeDuration.max(min, max);
+    return TimeDuration.max(min, max);
   }
 
   @Override

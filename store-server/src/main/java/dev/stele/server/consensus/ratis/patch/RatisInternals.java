@@ -5,6 +5,8 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.lang.invoke.MethodHandle;
+import java.lang.invoke.MethodHandles;
 import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -134,6 +136,16 @@ public final class RatisInternals {
     final Method getStartIndex;
     final Method getEndIndex;
 
+    /**
+     * Handles of the methods that are called for each entry: reflection would box the arguments.
+     */
+    final MethodHandle segmentAt;
+
+    final MethodHandle recordAt;
+    final MethodHandle keyOf;
+    final MethodHandle cached;
+    final MethodHandle remove;
+
     LogMembers(ClassLoader loader) throws ReflectiveOperationException {
       String cacheName = RATIS + ".server.raftlog.segmented.SegmentedRaftLogCache";
       Class<?> cache = Class.forName(cacheName, false, loader);
@@ -153,6 +165,39 @@ public final class RatisInternals {
       getFile = method(LogSegment.class, File.class, "getFile");
       getStartIndex = method(LogSegment.class, long.class, "getStartIndex");
       getEndIndex = method(LogSegment.class, long.class, "getEndIndex");
+      segmentAt = erased(getSegment);
+      recordAt = erased(getLogRecord);
+      keyOf = erased(getTermIndex);
+      cached = erased(getEntryFromCache);
+      remove = erased(removeEntryCache);
+    }
+
+    private static MethodHandle erased(Method method) throws IllegalAccessException {
+      MethodHandle handle = MethodHandles.lookup().unreflect(method);
+      return handle.asType(handle.type().erase());
+    }
+
+    /**
+     * Returns the cached entry at {@code index}; if {@code evicts}, removes it and returns null.
+     */
+    @Nullable Object access(RaftLog raftLog, long index, boolean evicts) throws IOException {
+      try {
+        Object segment = segmentAt.invokeExact(read(logCache, raftLog), index);
+        Object record = segment == null ? null : (Object) recordAt.invokeExact(segment, index);
+        if (record == null) {
+          return null;
+        }
+        Object key = keyOf.invokeExact(record);
+        if (!evicts) {
+          return cached.invokeExact(segment, key);
+        }
+        remove.invokeExact(segment, key, read(removeCache, segment));
+        return null;
+      } catch (Error e) {
+        throw e;
+      } catch (Throwable e) {
+        throw new IOException("Ratis failed to access entry " + index + " in its cache", e);
+      }
     }
   }
 
@@ -239,21 +284,12 @@ public final class RatisInternals {
 
   /** The entry at {@code index} if it is cached. Takes no lock, and never reads the disk. */
   public @Nullable LogEntryProto cachedEntry(RaftLog raftLog, long index) throws IOException {
-    Object segment = call(log.getSegment, read(log.logCache, raftLog), index);
-    Object record = segment == null ? null : call(log.getLogRecord, segment, index);
-    return record == null
-        ? null
-        : (LogEntryProto) call(log.getEntryFromCache, segment, call(log.getTermIndex, record));
+    return (LogEntryProto) log.access(raftLog, index, false);
   }
 
   /** Removes a committed entry that is on the disk from the cache. */
   void evict(RaftLog raftLog, long index) throws IOException {
-    Object segment = call(log.getSegment, read(log.logCache, raftLog), index);
-    Object record = segment == null ? null : call(log.getLogRecord, segment, index);
-    if (record != null) {
-      Object key = call(log.getTermIndex, record);
-      call(log.removeEntryCache, segment, key, read(log.removeCache, segment));
-    }
+    log.access(raftLog, index, true);
   }
 
   /** Where the entry at {@code index} is stored; null if the log does not have it. */

@@ -4,7 +4,6 @@ package dev.stele.server.consensus.ratis.transport;
 import java.io.IOException;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.io.netty.buffer.ByteBuf;
 import org.apache.ratis.thirdparty.io.netty.buffer.ByteBufUtil;
 import org.apache.ratis.thirdparty.io.netty.buffer.Unpooled;
@@ -25,9 +24,7 @@ final class AppendParser {
     if (known > 0 && ByteBufUtil.equals(frame, start, prefix, 0, known)) {
       return AppendEntriesRequestProto.newBuilder()
           .setServerRequest(addresses)
-          .mergeFrom(
-              CodedInputStream.newInstance(
-                  frame.nioBuffer(start + known, frame.readableBytes() - known)))
+          .mergeFrom(FrameCodec.input(frame.skipBytes(known)))
           .build();
     }
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(frame.nioBuffer());

@@ -4,7 +4,6 @@ package dev.stele.server.consensus.ratis.transport;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
-import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +18,9 @@ import org.jspecify.annotations.Nullable;
  * progress, so an append of any size gets through a link of any speed.
  *
  * <p>Heartbeats don't wait for appends. A heartbeat carries a new commit index to the follower if
- * no append does so within {@link #NOTICE_NANOS}, or at once if the follower's clients wait for it.
- * Always sending it at once would double the messages of a single writer.
+ * appends have paused for {@link #NOTICE_NANOS}, or at once if the follower's clients wait for it.
+ * Always sending it at once would double the messages of a single writer. In a stream of appends
+ * the timer would rarely find a pause, so that is left to the owner's periodic {@link #pump}.
  */
 final class AppendPipeline {
   /** The maximum number of non-empty appends in flight to one follower. */
@@ -29,8 +29,11 @@ final class AppendPipeline {
   /** Appends are sent again after this time without progress on any of them. */
   static final long RESEND_NANOS = 3_000_000_000L;
 
-  /** A new commit index is sent with the next append, or in a separate message after this delay. */
+  /** How long after an append a new commit index waits for the next one, to be sent with it. */
   static final long NOTICE_NANOS = 10_000_000;
+
+  /** Appends are a stream once they have gone on for this long, and until they pause that long. */
+  static final long STREAM_NANOS = 50_000_000;
 
   /** How long a follower's request for commits without delay lasts. */
   static final long EAGER_NANOS = 2_000_000_000L;
@@ -54,11 +57,12 @@ final class AppendPipeline {
   private boolean holding;
   private long sentCommit = -1;
   private long noticed = -1;
-  private boolean hasOldUpdates;
-  private long updatesSinceNanos;
-  private boolean eager;
-  private long eagerUntilNanos;
+  private long lastAppendNanos;
+  private long firstAppendNanos;
+  private volatile boolean streaming;
   private boolean noticeScheduled;
+  private volatile boolean eager;
+  private long eagerUntilNanos;
   private long heartbeatsOpen;
   private long openSinceNanos;
 
@@ -71,6 +75,7 @@ final class AppendPipeline {
     this.wire = wire;
     this.retryNanos = retryNanos;
     this.silenceNanos = silenceNanos;
+    this.lastAppendNanos = wire.nowNanos() - STREAM_NANOS;
   }
 
   /**
@@ -83,16 +88,16 @@ final class AppendPipeline {
      * The append that follows what was sent; null when there is none that can be sent now. Only a
      * single entry may exceed {@code maxBytes}.
      */
-    @Nullable AppendEntriesRequestProto entries(long maxBytes);
+    @Nullable AppendRequest entries(long maxBytes);
 
     /** An append without entries. */
-    AppendEntriesRequestProto heartbeat();
+    AppendRequest heartbeat();
 
     /** Whether a heartbeat must be sent now. */
     boolean heartbeatDue();
 
     /** The request is about to be sent. */
-    void sending(AppendEntriesRequestProto request);
+    void sending(AppendRequest request);
 
     /** The follower has answered a message that was sent at {@code sentNanos}. */
     void answered(long sentNanos);
@@ -126,7 +131,7 @@ final class AppendPipeline {
      * Sends the request. The response, or its absence, is reported to the pipeline together with
      * {@code sent}.
      */
-    void send(AppendEntriesRequestProto request, Sent sent);
+    void send(AppendRequest request, Sent sent);
 
     void flush();
 
@@ -152,12 +157,12 @@ final class AppendPipeline {
 
     private boolean answered;
 
-    private Sent(long run, AppendEntriesRequestProto request, long nanos, long bytesAhead) {
+    private Sent(long run, AppendRequest request, long nanos, long bytesAhead) {
       this.run = run;
-      this.heartbeat = request.getEntriesCount() == 0;
-      this.first = heartbeat ? -1 : request.getEntries(0).getIndex();
+      this.heartbeat = request.isHeartbeat();
+      this.first = heartbeat ? -1 : request.entries().get(0).getIndex();
       this.nanos = nanos;
-      this.bytes = heartbeat ? 0 : request.getSerializedSize();
+      this.bytes = heartbeat ? 0 : request.size();
       this.bytesInFlight = bytesAhead + bytes;
     }
   }
@@ -181,12 +186,12 @@ final class AppendPipeline {
     if (!isHolding(now)) {
       int most = probing ? 1 : MAX_IN_FLIGHT;
       while (inFlight.size() < most && bytesInFlight < window.bytes() && wire.isWritable()) {
-        AppendEntriesRequestProto request = leading.entries(window.bytes() / 4);
+        AppendRequest request = leading.entries(window.bytes() / 4);
         if (request == null) {
           break;
         }
         inFlight.add(send(request, now));
-        leading.next(request.getEntries(request.getEntriesCount() - 1).getIndex() + 1);
+        leading.next(request.entries().get(0).getIndex() + request.entries().size());
         wrote = true;
       }
     }
@@ -197,10 +202,13 @@ final class AppendPipeline {
     if (wrote) {
       wire.flush();
     }
-    scheduleNotice(now);
+    if (!noticeScheduled && !streaming && hasUpdates()) {
+      noticeScheduled = true;
+      wire.pumpLater(lastAppendNanos + NOTICE_NANOS - now);
+    }
   }
 
-  private Sent send(AppendEntriesRequestProto request, long now) {
+  private Sent send(AppendRequest request, long now) {
     Sent sent = new Sent(run, request, now, bytesInFlight);
     bytesInFlight += sent.bytes;
     if (inFlight.isEmpty()) {
@@ -211,9 +219,12 @@ final class AppendPipeline {
     }
     if (sent.heartbeat) {
       heartbeatsOpen++;
+    } else {
+      firstAppendNanos = now - lastAppendNanos >= STREAM_NANOS ? now : firstAppendNanos;
+      lastAppendNanos = now;
+      streaming = now - firstAppendNanos >= STREAM_NANOS;
     }
-    sentCommit = request.getLeaderCommit();
-    hasOldUpdates = false;
+    sentCommit = request.commit();
     leading.sending(request);
     wire.send(request, sent);
     return sent;
@@ -227,27 +238,25 @@ final class AppendPipeline {
   }
 
   private boolean isNoticeDue(long now) {
-    if (!hasUpdates()) {
-      hasOldUpdates = false;
-      return false;
+    if (eager && now - eagerUntilNanos >= 0) {
+      eager = false;
     }
-    if (!hasOldUpdates) {
-      hasOldUpdates = true;
-      updatesSinceNanos = now;
-    }
-    eager &= now - eagerUntilNanos < 0;
-    boolean due = eager || now - updatesSinceNanos >= NOTICE_NANOS;
+    boolean due = (eager || now - lastAppendNanos >= NOTICE_NANOS) && hasUpdates();
     if (due) {
       noticed = announceable();
     }
     return due;
   }
 
-  private void scheduleNotice(long now) {
-    if (!noticeScheduled && hasUpdates()) {
-      noticeScheduled = true;
-      wire.pumpLater(NOTICE_NANOS - (hasOldUpdates ? now - updatesSinceNanos : 0));
-    }
+  /** Whether each commit needs a {@link #pump} at once. Any thread. */
+  boolean awaitsCommits() {
+    return eager || !streaming;
+  }
+
+  /** The delay of {@link Wire#pumpLater} has elapsed. */
+  void pumpedLater() {
+    noticeScheduled = false;
+    pump();
   }
 
   /** The follower's clients wait for commits. */
@@ -269,13 +278,6 @@ final class AppendPipeline {
   /** The commit index sent to a follower may only cover entries that were sent to it. */
   private long announceable() {
     return Math.min(leading.committed(), leading.next() - 1);
-  }
-
-  /** The delay of {@link Wire#pumpLater} has elapsed. */
-  void pumpedLater() {
-
-    noticeScheduled = false;
-    pump();
   }
 
   private void giveUpOnSilence(long now) {

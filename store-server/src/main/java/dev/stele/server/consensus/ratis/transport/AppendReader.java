@@ -78,9 +78,9 @@ public final class AppendReader {
    */
   List<LogEntryProto> from(long next, long limit, long maxBytes, long configuration)
       throws IOException {
-    List<LogEntryProto> entries = new ArrayList<>();
     List<LogEntryProto> read = fromDisk;
     long end = Math.min(limit, next + MAX_ENTRIES);
+    List<LogEntryProto> entries = new ArrayList<>((int) Math.max(0, end - next));
     long bytes = 0;
     for (long index = next; index < end; index++) {
       LogEntryProto entry = find(read, index);

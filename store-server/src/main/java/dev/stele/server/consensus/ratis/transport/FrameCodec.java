@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.io.netty.buffer.ByteBuf;
@@ -34,7 +35,7 @@ final class FrameCodec extends ByteToMessageDecoder {
   /** Kind and call of each frame. */
   static final int HEADER_BYTES = 1 + Long.BYTES;
 
-  /** Encoding into a direct buffer allocates more than such a message has, so it is copied. */
+  /** Coding in a direct buffer allocates more than such a message has, so it is copied. */
   private static final int SMALL_BYTES = 2 << 10;
 
   private static final ThreadLocal<byte[]> SCRATCH =
@@ -71,13 +72,47 @@ final class FrameCodec extends ByteToMessageDecoder {
     frames.add(in.readRetainedSlice(length));
   }
 
+  /** What follows a frame's header. */
+  interface Payload {
+    int size();
+
+    void writeTo(CodedOutputStream out) throws IOException;
+  }
+
+  record Message(MessageLite message) implements Payload {
+    @Override
+    public int size() {
+      return message.getSerializedSize();
+    }
+
+    @Override
+    public void writeTo(CodedOutputStream out) throws IOException {
+      message.writeTo(out);
+    }
+  }
+
+  /** Reads the rest of {@code frame}. Finish with it before this thread handles another frame. */
+  static CodedInputStream input(ByteBuf frame) {
+    int bytes = frame.readableBytes();
+    if (bytes > SMALL_BYTES) {
+      return CodedInputStream.newInstance(frame.nioBuffer());
+    }
+    byte[] scratch = SCRATCH.get();
+    frame.getBytes(frame.readerIndex(), scratch, 0, bytes);
+    return CodedInputStream.newInstance(scratch, 0, bytes);
+  }
+
+  static ByteBuf of(ByteBufAllocator allocator, FrameKind kind, long call, MessageLite message) {
+    return of(allocator, kind, call, new Message(message));
+  }
+
   /**
    * A frame with {@code message}, which the caller owns.
    *
    * @throws IllegalArgumentException when it would be larger than {@link #MAX_BYTES}
    */
-  static ByteBuf of(ByteBufAllocator allocator, FrameKind kind, long call, MessageLite message) {
-    int bytes = message.getSerializedSize();
+  static ByteBuf of(ByteBufAllocator allocator, FrameKind kind, long call, Payload message) {
+    int bytes = message.size();
     ByteBuf frame = begin(allocator, kind, call, bytes);
     try {
       if (bytes <= SMALL_BYTES) {

@@ -2,11 +2,13 @@
 package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.AppendCompletions;
+import dev.stele.server.consensus.ratis.patch.CommitSignal;
 import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Failures;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
+import dev.stele.server.consensus.ratis.transport.FrameCodec.Payload;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.InboundConnection;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.Network.Delivery;
@@ -117,10 +119,12 @@ final class InboundConnections {
   static final class InboundConnection {
     private final AppendParser appends = new AppendParser();
     private final String node;
+    private final ByteString nodeBytes;
     private final String selfId;
     private final Network network;
     private final Channel channel;
     private final @Nullable Delivery delivery;
+    private final Runnable drain = this::drain;
     private final Queue<Outgoing> outgoing = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean draining = new AtomicBoolean();
     private final boolean wantsProgress;
@@ -134,6 +138,7 @@ final class InboundConnections {
       this.wantsProgress = wantsProgress;
       this.wantCommitsAgainNanos = settings.ticker().nanos();
       this.node = node;
+      this.nodeBytes = ByteString.copyFromUtf8(node);
       this.selfId = settings.selfId();
       this.network = settings.network();
       this.channel = channel;
@@ -146,7 +151,7 @@ final class InboundConnections {
 
     /** A frame to send, with a message, an error text or neither. */
     private record Outgoing(
-        FrameKind kind, long call, @Nullable MessageLite message, @Nullable String failure) {}
+        FrameKind kind, long call, @Nullable Payload message, @Nullable String failure) {}
 
     String node() {
       return node;
@@ -170,6 +175,10 @@ final class InboundConnections {
 
     /** Answers; any thread. */
     void answer(long call, MessageLite message) {
+      answer(call, new FrameCodec.Message(message));
+    }
+
+    void answer(long call, Payload message) {
       send(new Outgoing(FrameKind.ANSWER, call, message, null));
     }
 
@@ -205,7 +214,7 @@ final class InboundConnections {
     private void enqueue(Outgoing answer) {
       outgoing.add(answer);
       if (!draining.getAndSet(true)) {
-        onLoop(this::drain);
+        onLoop(drain);
       }
     }
 
@@ -265,8 +274,9 @@ final class InboundConnections {
     private final TransportThreads threads;
     private final EventLoop loop;
     private final Deque<Append> waiting = new ArrayDeque<>();
+    private final ApplyPacer pacer;
     private RaftServer.@Nullable Division division;
-    private CompletableFuture<Boolean> earlier = CompletableFuture.completedFuture(true);
+    private CompletableFuture<?> earlier = CompletableFuture.completedFuture(true);
     private boolean blocked;
     private volatile boolean retired;
 
@@ -287,6 +297,7 @@ final class InboundConnections {
       this.self = ByteString.copyFromUtf8(settings.identity().raftId());
       this.threads = threads;
       this.loop = threads.asked();
+      this.pacer = new ApplyPacer(settings.ticker());
     }
 
     /**
@@ -300,12 +311,14 @@ final class InboundConnections {
     }
 
     /** Makes Ratis complete appends on this loop. Ratis must have started. */
-    void finishAppendsOnLoop() {
+    void finishAppendsOnLoop(CommitSignal commits) {
       AppendCompletions.moveTo(loop, division());
+      commits.deferWhile(() -> loop.inEventLoop() && pacer.defers());
     }
 
     /** Any thread. */
     void wantCommits() {
+      pacer.wanted();
       InboundConnection last = leader;
       if (last != null) {
         last.wantCommits(settings.ticker().nanos());
@@ -364,8 +377,10 @@ final class InboundConnections {
         throws IOException {
       switch (Objects.requireNonNullElse(kind, FrameKind.FAILURE)) {
         case APPEND -> {
+          int bytes = frame.readableBytes();
           AppendEntriesRequestProto request = caller.appends.parse(frame);
           checkAddresses(caller, request.getServerRequest());
+          pacer.received(bytes, request.getEntriesCount() == 0);
           long now = settings.ticker().nanos();
           caller.arrive(() -> append(new Append(caller, call, request, now)));
         }
@@ -423,7 +438,7 @@ final class InboundConnections {
      */
     private void checkAddresses(InboundConnection caller, RaftRpcRequestProto request)
         throws IOException {
-      if (!request.getRequestorId().toStringUtf8().equals(caller.node())
+      if (!request.getRequestorId().equals(caller.nodeBytes)
           || !request.getReplyId().equals(self)
           || !request.getRaftGroupId().getId().equals(groupId.toByteString())) {
         throw new IOException(
@@ -530,12 +545,13 @@ final class InboundConnections {
         ElectionTimeouts.received(division(), append.request());
         CompletableFuture<AppendEntriesReplyProto> reply =
             roles.append(division(), append.request());
-        if (append.request().getEntriesCount() > 0) {
-          reply = reply.thenCombine(earlier, (own, before) -> own);
-          earlier = reply.handle((own, failure) -> true);
+        boolean hasEntries = append.request().getEntriesCount() > 0;
+        if (hasEntries && !earlier.isDone()) {
+          reply = reply.thenCombine(earlier.handle((any, failure) -> true), (own, done) -> own);
         }
-        CompletableFuture<AppendEntriesReplyProto> unusedReply =
+        CompletableFuture<?> answered =
             reply.whenComplete((own, failure) -> ended(append, own, failure));
+        earlier = hasEntries ? answered : earlier;
       } catch (IOException | RuntimeException e) {
         append.caller().fail(append.call(), e);
       }
@@ -566,12 +582,11 @@ final class InboundConnections {
       }
       long term = taken ? leaderTerm : 0;
       if (settings.votes().isDurable(term)) {
-        // The addresses are most of a response. Only Ratis's own reads use them, in heartbeats.
         append
             .caller()
             .answer(
                 append.call(),
-                reply.getIsHearbeat() ? reply : reply.toBuilder().clearServerReply().build());
+                reply.getIsHearbeat() ? new FrameCodec.Message(reply) : new AppendAck(reply));
       } else {
         block(
             append.caller(),

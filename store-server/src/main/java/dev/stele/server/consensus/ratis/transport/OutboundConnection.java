@@ -124,7 +124,7 @@ final class OutboundConnection {
     void came(ByteBuf frame) {
       M message;
       try {
-        message = parser.parseFrom(frame.nioBuffer());
+        message = parser.parseFrom(FrameCodec.input(frame));
       } catch (InvalidProtocolBufferException e) {
         answer.failed(e);
         return;
@@ -168,6 +168,11 @@ final class OutboundConnection {
   /** Sends a request on a connection that is up; the caller then calls {@link #flush}. */
   <M extends MessageLite> void call(
       FrameKind kind, MessageLite request, Parser<M> parser, Answer<M> answer) {
+    call(kind, new FrameCodec.Message(request), parser, answer);
+  }
+
+  <M extends MessageLite> void call(
+      FrameKind kind, FrameCodec.Payload request, Parser<M> parser, Answer<M> answer) {
     Channel open = channel;
     if (state != State.UP || open == null) {
       answer.failed(new IOException("there is no connection to " + peer));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
-import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.consensus.ratis.transport.SnapshotNotifier.InstallRule;
@@ -16,7 +15,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
-import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -47,27 +45,29 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private static final long LONGEST_TICK_MILLIS = 50;
   private static final int TICKS_PER_ELECTION = 8;
 
-  /** The minimum interval at which a follower gets every node's commit index. */
-  private static final long COMMIT_INFOS_NANOS = 100_000_000;
-
   private static final long LOG_EVERY_NANOS = 60_000_000_000L;
 
   private final RaftTransport transport;
   private final TransportSettings settings;
   private final long tickMillis;
   private final long heartbeatMillis;
-  private final AtomicLong callIds = new AtomicLong();
   private final AtomicBoolean pumpScheduled = new AtomicBoolean();
+  private final Runnable pump = this::pump;
+
+  /** The log's next index at the last notification. Reading it from the log takes two locks. */
+  private final AtomicLong logEnd = new AtomicLong();
+
   private final Semaphore work = new Semaphore(0);
   private final SnapshotNotifier notifier;
   private final RaftLog log;
   private final AppendReader reader;
+  private final AppendRequests requests;
+  private final DirectCommit directCommit;
   private volatile @Nullable Conversation conversation;
 
-  /** The last request that Ratis built. Belongs to the loop, like the next field. */
-  private @Nullable AppendEntriesRequestProto template;
+  /** The last configuration in which the follower was seen to vote. Belongs to the loop. */
+  private @Nullable RaftConfiguration votesIn;
 
-  private long templateNanos;
   private volatile long laterTerm = -1;
   private volatile boolean installing;
   private volatile @Nullable IOException broken;
@@ -89,6 +89,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     this.notifier = new SnapshotNotifier(this, transport, settings);
     this.log = division.getRaftLog();
     this.reader = new AppendReader(log);
+    this.requests = new AppendRequests(this, settings);
+    this.directCommit = new DirectCommit(division, leader, transport);
     this.heartbeatMillis = settings.electionTimeoutMin().toMillis() / 2;
     this.tickMillis =
         Math.max(
@@ -98,9 +100,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
                 settings.electionTimeoutMin().toMillis() / TICKS_PER_ELECTION));
   }
 
+  /** Frames have their own numbers. A constant lets the follower reuse the parsed addresses. */
   @Override
   public long getCallId() {
-    return callIds.get();
+    return 0;
   }
 
   @Override
@@ -108,16 +111,38 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     return Comparator.naturalOrder();
   }
 
-  /** Wakes the pipeline; any thread. Consecutive calls are coalesced into one check of the log. */
+  /** Ratis calls this after each entry and each commit of its own. Any thread. */
   @Override
   public void notifyLogAppender() {
+    try {
+      logEndsAt(log.getNextIndex());
+    } catch (IllegalStateException closed) {
+      LOG.debug("{} has no log to send any more", this, closed);
+    }
+  }
+
+  /** Any thread. */
+  void logEndsAt(long nextIndex) {
+    long end = logEnd.accumulateAndGet(nextIndex, Math::max);
+    Conversation running = conversation;
+    if (running != null && (next() < end || running.pipeline.awaitsCommits())) {
+      schedulePump();
+    }
+  }
+
+  /** Wakes the pipeline; any thread. Consecutive calls are coalesced. */
+  void schedulePump() {
     Conversation running = conversation;
     if (running != null && !pumpScheduled.getAndSet(true)) {
-      running.connection.onLoop(
-          () -> {
-            pumpScheduled.set(false);
-            running.pump();
-          });
+      running.connection.onLoop(pump);
+    }
+  }
+
+  private void pump() {
+    pumpScheduled.set(false);
+    Conversation running = conversation;
+    if (running != null) {
+      running.pump();
     }
   }
 
@@ -180,7 +205,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       begun.connection.onLoop(() -> begun.connection.watch(begun));
       while (isRunning()) {
         doWhatMayBlock();
-        notifyLogAppender();
+        logEnd.accumulateAndGet(log.getNextIndex(), Math::max);
+        schedulePump();
         boolean unusedWoken = work.tryAcquire(tickMillis, TimeUnit.MILLISECONDS);
         work.drainPermits();
       }
@@ -256,16 +282,14 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   @Override
-  public @Nullable AppendEntriesRequestProto entries(long maxBytes) {
-
+  public @Nullable AppendRequest entries(long maxBytes) {
     long next = next();
-    long logEnd = log.getNextIndex();
+    long logEnd = this.logEnd.get();
     if (next >= logEnd || installing) {
       return null;
     }
-    TermIndex previous = getPrevious(next);
-    boolean unknown = previous == null && next > 0 && next != notifier.installed() + 1;
-    if (unknown) {
+    long previousTerm = requests.termBefore(next);
+    if (previousTerm == AppendRequest.NO_TERM && next > 0 && next != notifier.installed() + 1) {
       work.release();
       return null;
     }
@@ -276,7 +300,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       if (reader.hasMissed()) {
         work.release();
       }
-      return entries.isEmpty() ? null : request(entries, previous);
+      return entries.isEmpty() ? null : requests.of(previousTerm, next, entries);
     } catch (IOException e) {
       broken = e;
       work.release();
@@ -291,7 +315,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
    * has it.
    */
   private long end(RaftConfiguration nodes, long logEnd) throws IOException {
-    if (RaftRoles.isVoter(nodes, getFollowerId())) {
+    if (nodes == votesIn || RaftRoles.isVoter(nodes, getFollowerId())) {
+      votesIn = nodes;
       return logEnd;
     }
     if (nodes.getPreviousPeers().isEmpty()) {
@@ -309,49 +334,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   @Override
-  public AppendEntriesRequestProto heartbeat() {
+  public AppendRequest heartbeat() {
     resetHeartbeatTrigger();
-    return request(List.of(), getPrevious(next()));
-  }
-
-  /**
-   * Ratis adds every node's address and commit index to each request, which costs more than a small
-   * entry. They are left out in between, unless the follower needs them to see that it lags.
-   */
-  private AppendEntriesRequestProto request(
-      List<LogEntryProto> entries, @Nullable TermIndex previous) {
-
-    long now = settings.ticker().nanos();
-    long committed = committed();
-    AppendEntriesRequestProto last = template;
-    if (last == null
-        || now - templateNanos >= COMMIT_INFOS_NANOS
-        || previous == null
-        || committed > previous.getIndex() + entries.size()
-        || getLeaderState().isFollowerBootstrapping(getFollower())
-        // Last, so that everything above was read in this leader's term.
-        || getServer().getInfo().getCurrentTerm() != last.getLeaderTerm()) {
-      AppendEntriesRequestProto full =
-          ElectionTimeouts.sending(
-              getServer(),
-              getLeaderState()
-                  .newAppendEntriesRequestProto(
-                      getFollower(), entries, previous, callIds.getAndIncrement()));
-      full =
-          full.toBuilder()
-              .setServerRequest(settings.history().stamp(full.getServerRequest()))
-              .build();
-      template = full.toBuilder().clearEntries().build();
-      templateNanos = now;
-      return full;
-    }
-    return AppendEntriesRequestProto.newBuilder()
-        .setServerRequest(last.getServerRequest())
-        .setLeaderTerm(last.getLeaderTerm())
-        .setPreviousLog(previous.toProto())
-        .setLeaderCommit(committed)
-        .addAllEntries(entries)
-        .build();
+    long next = next();
+    return requests.of(requests.termBefore(next), next, List.of());
   }
 
   @Override
@@ -367,8 +353,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   @Override
-  public void sending(AppendEntriesRequestProto request) {
-    getFollower().updateLastRpcSendTime(request.getEntriesCount() == 0);
+  public void sending(AppendRequest request) {
+    getFollower().updateLastRpcSendTime(request.isHeartbeat());
   }
 
   @Override
@@ -388,16 +374,20 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     boolean joining = getLeaderState().isFollowerBootstrapping(getFollower());
     long match = heartbeat ? reply.getFollowerCommit() : reply.getMatchIndex();
     if ((!heartbeat || joining) && getFollower().updateMatchIndex(match)) {
-      getFollower().updateNextIndex(match + 1);
-      if (joining || transport.isTransferring() || mayCommit(match)) {
+      if (match >= next()) {
+        getFollower().updateNextIndex(match + 1);
+      }
+      if (joining
+          || transport.isTransferring()
+          || (mayCommit(match) && !directCommit.run(requests.term()))) {
         getLeaderState().onFollowerSuccessAppendEntries(getFollower());
       }
     }
   }
 
   /**
-   * Whether it is worth waking Ratis's leader thread for a match index that is already recorded.
-   * Ratis commits no further than its own sync, and each sync wakes that thread too.
+   * Whether a match index that is already recorded can commit something. Nothing is committed
+   * before the leader's own sync, and each sync wakes Ratis's leader thread.
    */
   private boolean mayCommit(long match) {
     return Math.min(match, log.getFlushIndex()) > committed();
@@ -406,10 +396,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   @Override
   public void dealtWith(AppendEntriesReplyProto reply) {
     if (reply.hasServerReply()) {
+      // Ratis's own reads wait for heartbeats. Tests use them to show why Stele does not.
       getLeaderState().onAppendEntriesReply(this, reply);
     }
-
-    notifyLogAppender();
+    schedulePump();
   }
 
   @Override
@@ -446,16 +436,18 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private final class Conversation implements AppendPipeline.Wire, OutboundConnection.Watcher {
     private final OutboundConnection connection;
     private final AppendPipeline pipeline;
+    private final Runnable pumpStep;
 
     Conversation(OutboundConnection connection) {
       this.connection = connection;
       this.pipeline =
           new AppendPipeline(
               PipelinedLogAppender.this, this, settings.retryNanos(), settings.silenceNanos());
+      this.pumpStep = pipeline::pump;
     }
 
     private void pump() {
-      doing(pipeline::pump);
+      doing(pumpStep);
     }
 
     /** Runs {@code step}, unless this conversation has ended. An exception of Ratis ends it. */
@@ -484,7 +476,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     }
 
     @Override
-    public void send(AppendEntriesRequestProto request, AppendPipeline.Sent sent) {
+    public void send(AppendRequest request, AppendPipeline.Sent sent) {
       connection.call(
           FrameKind.APPEND, request, AppendEntriesReplyProto.parser(), new AppendAnswer(sent));
     }

@@ -99,8 +99,8 @@ public final class RaftRoles {
   }
 
   private static boolean hasConfiguration(AppendEntriesRequestProto request) {
-    for (LogEntryProto entry : request.getEntriesList()) {
-      if (entry.hasConfigurationEntry()) {
+    for (int i = 0; i < request.getEntriesCount(); i++) {
+      if (request.getEntries(i).hasConfigurationEntry()) {
         return true;
       }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.CommitSignal;
 import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
@@ -23,6 +24,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -68,11 +70,12 @@ final class RaftTransport implements RaftServerRpc {
   private final RaftGroupId groupId;
   private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
-  private final Map<RaftPeerId, LogAppender> appenders = new ConcurrentHashMap<>();
+  private final Map<RaftPeerId, PipelinedLogAppender> appenders = new ConcurrentHashMap<>();
   private final AtomicInteger transfers = new AtomicInteger();
   private @Nullable TransportThreads threads;
   private volatile @Nullable RaftRequestHandler requests;
   private volatile @Nullable DamagedEntryException damage;
+  private volatile @Nullable CommitSignal commits;
   private boolean closed;
 
   RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
@@ -127,14 +130,28 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   /** Call this when Ratis has started. */
-  synchronized void finishAppendsOnLoop() {
-    Objects.requireNonNull(requests).finishAppendsOnLoop();
+  synchronized void started(CommitSignal signal) {
+    Objects.requireNonNull(requests).finishAppendsOnLoop(signal);
+    commits = signal;
+  }
+
+  synchronized ScheduledExecutorService senderThread() {
+    return Objects.requireNonNull(threads, "Raft has stopped").asking();
+  }
+
+  /** Wakes the apply thread; null until Ratis has started. */
+  @Nullable CommitSignal commitSignal() {
+    return commits;
   }
 
   void wantCommits() {
     RaftRequestHandler handler = requests;
     if (handler != null) {
       handler.wantCommits();
+    }
+    CommitSignal signal = commits;
+    if (signal != null) {
+      signal.wakeIfDeferred();
     }
   }
 
@@ -305,11 +322,20 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   /** Replaces the appender of any earlier leadership for the same peer. */
-  void add(LogAppender appender) {
+  void add(PipelinedLogAppender appender) {
     appenders.put(appender.getFollowerId(), appender);
   }
 
-  void remove(LogAppender appender) {
+  /** May be one of an earlier leadership. */
+  @Nullable PipelinedLogAppender appender(RaftPeerId follower) {
+    return appenders.get(follower);
+  }
+
+  Collection<PipelinedLogAppender> appenders() {
+    return appenders.values();
+  }
+
+  void remove(PipelinedLogAppender appender) {
     appenders.remove(appender.getFollowerId(), appender);
   }
 

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.CommitSignal;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -32,12 +34,17 @@ public final class TransportType implements RpcType {
     parameters.put(SETTINGS, settings, TransportSettings.class);
   }
 
-  /** Makes {@code server}, which has started, respond to appends without a thread handoff. */
-  public static void finishAppendsOnLoop(RaftServer server) {
-    ((RaftTransport) server.getServerRpc()).finishAppendsOnLoop();
+  /** Lets {@code server}, which has started, respond and commit without a thread handoff. */
+  public static void started(RaftServer server, CommitSignal commits) {
+    ((RaftTransport) server.getServerRpc()).started(commits);
   }
 
-  /** Asks the leader of {@code server} to report commits without delay. */
+  /** The event loop on which {@code server}, which has started, sends its requests. */
+  public static ScheduledExecutorService senderThread(RaftServer server) {
+    return ((RaftTransport) server.getServerRpc()).senderThread();
+  }
+
+  /** Makes {@code server} learn of commits, and apply them, without delay. */
   public static void wantCommits(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).wantCommits();
   }
@@ -48,6 +55,19 @@ public final class TransportType implements RpcType {
    */
   public static Runnable beginTransfer(RaftServer server) {
     return ((RaftTransport) server.getServerRpc()).beginTransfer();
+  }
+
+  /** Whether a leadership transfer is running. New entries would keep its successor behind. */
+  public static boolean isTransferring(RaftServer.Division division) {
+    return ((RaftTransport) division.getRaftServer().getServerRpc()).isTransferring();
+  }
+
+  /** Sends the entry at {@code index}, which this leader has appended, to the followers. */
+  public static void appended(RaftServer.Division division, long index) {
+    for (PipelinedLogAppender appender :
+        ((RaftTransport) division.getRaftServer().getServerRpc()).appenders()) {
+      appender.logEndsAt(index + 1);
+    }
   }
 
   /** Hands no more appends to {@code server}, which is about to close. */
@@ -113,7 +133,7 @@ public final class TransportType implements RpcType {
     public LogAppender newLogAppender(
         RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
       RaftTransport transport = (RaftTransport) division.getRaftServer().getServerRpc();
-      LogAppender appender =
+      PipelinedLogAppender appender =
           new PipelinedLogAppender(division, leader, follower, settings, transport);
       transport.add(appender);
       return appender;

@@ -19,4 +19,17 @@ final class CommitSignalTest {
     assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isTrue();
     assertThat(signal.await(1, TimeUnit.NANOSECONDS)).as("many are dealt with at once").isFalse();
   }
+
+  @Test
+  void deferredCommitWakesTheThreadOnceItIsWanted() throws Exception {
+    CommitSignal signal = (CommitSignal) CommitSignal.named("test");
+    signal.deferWhile(() -> true);
+    signal.wakeIfDeferred();
+    signal.signal();
+    assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isFalse();
+
+    signal.wakeIfDeferred();
+
+    assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isTrue();
+  }
 }

@@ -123,6 +123,23 @@ final class AppendPipelineTest {
   }
 
   @Test
+  void lastCommitOfAnyBurstIsSentSoonAndThatOfAShortOneAfterTheDelay() {
+    long gapNanos = 3_000_000;
+    for (int appends = 1; appends < 60; appends++) {
+      SimFollower world = following();
+      for (int i = 0; i < appends; i++) {
+        world.append();
+        world.runFor(gapNanos);
+      }
+      boolean isStream = (appends - 1) * gapNanos >= AppendPipeline.STREAM_NANOS;
+
+      world.runFor(AppendPipeline.NOTICE_NANOS + (isStream ? SimFollower.TICK_NANOS : 0));
+
+      assertThat(world.followersCommit()).as("%d appends", appends).isEqualTo(world.committed());
+    }
+  }
+
+  @Test
   void steadyAppendsCarryTheCommitIndexUnlessTheFollowerWantsItAtOnce() {
     assertThat(heartbeatsDuringTenAppends(false)).isLessThanOrEqualTo(1);
     assertThat(heartbeatsDuringTenAppends(true)).isGreaterThanOrEqualTo(10);

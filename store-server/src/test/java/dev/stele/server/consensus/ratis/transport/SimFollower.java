@@ -23,7 +23,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   static final long SILENCE_NANOS = 1_200_000_000;
   static final long RETRY_NANOS = 100_000_000;
   private static final long HEARTBEAT_NANOS = 150_000_000;
-  private static final long TICK_NANOS = 37_000_000;
+  static final long TICK_NANOS = 37_000_000;
   private static final long LEADERS_TERM = 5;
   private static final int MOST_OF_AN_APPEND = 4;
 
@@ -174,7 +174,8 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
-  public void send(AppendEntriesRequestProto request, AppendPipeline.Sent sent) {
+  public void send(AppendRequest append, AppendPipeline.Sent sent) {
+    AppendEntriesRequestProto request = AppendRequestTest.parsed(append);
     open.add(sent);
     if (random.nextDouble() < lossy) {
       return;
@@ -256,37 +257,33 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
-  public @Nullable AppendEntriesRequestProto entries(long maxBytes) {
-    if (next >= leadersTerms.size()) {
-      return null;
-    }
-    AppendEntriesRequestProto.Builder request = request();
-    long end = Math.min(leadersTerms.size(), next + MOST_OF_AN_APPEND);
-    for (long index = next; index < end; index++) {
-      request.addEntries(
-          LogEntryProto.newBuilder().setIndex(index).setTerm(leadersTerms.get((int) index)));
-    }
-    return reported(request, end - 1);
+  public @Nullable AppendRequest entries(long maxBytes) {
+    return next < leadersTerms.size()
+        ? request(Math.min(leadersTerms.size(), next + MOST_OF_AN_APPEND))
+        : null;
   }
 
   @Override
-  public AppendEntriesRequestProto heartbeat() {
+  public AppendRequest heartbeat() {
     lastHeartbeat = now;
-    return reported(request(), next - 1);
+    return request(next);
   }
 
-  private AppendEntriesRequestProto.Builder request() {
-    AppendEntriesRequestProto.Builder request =
-        AppendEntriesRequestProto.newBuilder().setLeaderTerm(LEADERS_TERM);
-    if (next > 0) {
-      request.setPreviousLog(
-          TermIndexProto.newBuilder().setIndex(next - 1).setTerm(leadersTerms.get((int) next - 1)));
+  private AppendRequest request(long end) {
+    List<LogEntryProto> entries = new ArrayList<>();
+    for (long index = next; index < end; index++) {
+      entries.add(
+          LogEntryProto.newBuilder()
+              .setIndex(index)
+              .setTerm(leadersTerms.get((int) index))
+              .build());
     }
-    return request;
-  }
-
-  private AppendEntriesRequestProto reported(AppendEntriesRequestProto.Builder request, long last) {
-    return request.setLeaderCommit(Math.min(commit, last)).build();
+    return new AppendRequest(
+        AppendEntriesRequestProto.newBuilder().setLeaderTerm(LEADERS_TERM).build().toByteString(),
+        next > 0 ? leadersTerms.get((int) next - 1) : AppendRequest.NO_TERM,
+        next - 1,
+        entries,
+        Math.min(commit, end - 1));
   }
 
   @Override
@@ -295,8 +292,8 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
-  public void sending(AppendEntriesRequestProto request) {
-    if (request.getEntriesCount() == 0) {
+  public void sending(AppendRequest request) {
+    if (request.isHeartbeat()) {
       sentHeartbeats++;
     } else {
       sentAppends++;
