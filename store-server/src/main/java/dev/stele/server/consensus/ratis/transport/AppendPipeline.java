@@ -9,10 +9,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Pipelines a leader's appends to one follower. For one thread.
  *
- * <p>Each entry is sent once, as soon as it is in the leader's log. After a failure a new run
- * begins: everything in flight is considered lost, sending resumes at the first entry that is not
- * known to have arrived, and only one append is sent until the follower accepts it. A late success
- * from an earlier run still counts, because a leader's log only grows. Late rejections are ignored.
+ * <p>Each entry is sent once, normally as soon as it is in the leader's log. After a failure a new
+ * run begins: everything in flight is considered lost, sending resumes at the first entry that is
+ * not known to have arrived, and only one append is sent until the follower accepts it. A late
+ * success from an earlier run still counts, because a leader's log only grows. Late rejections are
+ * ignored.
  *
  * <p>The {@link SendWindow} keeps queues short on a slow link. Timeouts count from the last
  * progress, so an append of any size gets through a link of any speed.
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * appends have paused for {@link #NOTICE_NANOS}, or at once if the follower's clients wait for it.
  * Always sending it at once would double the messages of a single writer. In a stream of appends
  * the timer would rarely find a pause, so that is left to the owner's periodic {@link #pump}.
+ *
+ * <p>In such a stream, small entries for a follower that the quorum does not need wait for up to
+ * {@link #NOTICE_NANOS}. They then share one append and one sync.
  */
 final class AppendPipeline {
   /** The maximum number of non-empty appends in flight to one follower. */
@@ -34,6 +38,9 @@ final class AppendPipeline {
 
   /** Appends are a stream once they have gone on for this long, and until they pause that long. */
   static final long STREAM_NANOS = 50_000_000;
+
+  /** Larger appends have batched their commands already. */
+  static final int SMALL_APPEND_BYTES = 2 << 10;
 
   /** How long a follower's request for commits without delay lasts. */
   static final long EAGER_NANOS = 2_000_000_000L;
@@ -59,6 +66,11 @@ final class AppendPipeline {
   private long noticed = -1;
   private long lastAppendNanos;
   private long firstAppendNanos;
+  private long lastAppendBytes;
+
+  /** The moving average of the time from an append to its acknowledgement. */
+  private long latencyNanos;
+
   private volatile boolean streaming;
   private boolean noticeScheduled;
   private volatile boolean eager;
@@ -89,6 +101,9 @@ final class AppendPipeline {
      * single entry may exceed {@code maxBytes}.
      */
     @Nullable AppendRequest entries(long maxBytes);
+
+    /** Whether entries are unsent, and other followers will commit them as quickly. */
+    boolean isSpare();
 
     /** An append without entries. */
     AppendRequest heartbeat();
@@ -183,7 +198,13 @@ final class AppendPipeline {
       return;
     }
     boolean wrote = false;
-    if (!isHolding(now)) {
+    boolean batching =
+        streaming
+            && !eager
+            && !probing
+            && now - lastAppendNanos < NOTICE_NANOS
+            && leading.isSpare();
+    if (!isHolding(now) && !batching) {
       int most = probing ? 1 : MAX_IN_FLIGHT;
       while (inFlight.size() < most && bytesInFlight < window.bytes() && wire.isWritable()) {
         AppendRequest request = leading.entries(window.bytes() / 4);
@@ -202,7 +223,7 @@ final class AppendPipeline {
     if (wrote) {
       wire.flush();
     }
-    if (!noticeScheduled && !streaming && hasUpdates()) {
+    if (!noticeScheduled && (batching || (!streaming && hasUpdates()))) {
       noticeScheduled = true;
       wire.pumpLater(lastAppendNanos + NOTICE_NANOS - now);
     }
@@ -222,6 +243,7 @@ final class AppendPipeline {
     } else {
       firstAppendNanos = now - lastAppendNanos >= STREAM_NANOS ? now : firstAppendNanos;
       lastAppendNanos = now;
+      lastAppendBytes = sent.bytes;
       streaming = now - firstAppendNanos >= STREAM_NANOS;
     }
     sentCommit = request.commit();
@@ -235,6 +257,19 @@ final class AppendPipeline {
       holding = false;
     }
     return holding;
+  }
+
+  /**
+   * Whether this follower gets small appends, has all committed entries, and is at most a quarter
+   * slower than that of {@code other}. If it stalls, this ends as soon as the other commits an
+   * entry.
+   */
+  boolean canStandInFor(AppendPipeline other) {
+    return wire.isUp()
+        && !probing
+        && lastAppendBytes <= SMALL_APPEND_BYTES
+        && leading.match() >= leading.committed()
+        && latencyNanos <= other.latencyNanos + other.latencyNanos / 4;
   }
 
   private boolean isNoticeDue(long now) {
@@ -338,6 +373,9 @@ final class AppendPipeline {
   }
 
   private void succeeded(Sent sent, AppendEntriesReplyProto reply) {
+    if (!sent.heartbeat) {
+      latencyNanos += (wire.nowNanos() - sent.nanos - latencyNanos) / 8;
+    }
     if (sent.run == run) {
       window.responded(sent.bytesInFlight, wire.nowNanos() - sent.nanos);
       probing = probing && sent.heartbeat;

@@ -15,6 +15,9 @@ final class ApplyPacer {
   /** The longest that a batch collects entries. */
   static final long BATCH_NANOS = 40_000_000;
 
+  /** Longer than the interval of a spare follower's appends. */
+  static final long PAUSE_NANOS = AppendPipeline.NOTICE_NANOS * 3 / 2;
+
   private final Ticker ticker;
   private volatile long wantedUntilNanos;
   private long receivedNanos;
@@ -36,7 +39,7 @@ final class ApplyPacer {
   /** An append has arrived. A heartbeat or a pause ends the batch. */
   void received(int bytes, boolean heartbeat) {
     long now = ticker.nanos();
-    boolean ends = heartbeat || now - receivedNanos >= AppendPipeline.NOTICE_NANOS;
+    boolean ends = heartbeat || now - receivedNanos >= PAUSE_NANOS;
     batchBytes += ends ? BATCH_BYTES : bytes;
     receivedNanos = now;
   }

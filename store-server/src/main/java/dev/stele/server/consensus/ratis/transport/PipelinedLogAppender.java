@@ -19,6 +19,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
@@ -67,6 +68,13 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   /** The last configuration in which the follower was seen to vote. Belongs to the loop. */
   private @Nullable RaftConfiguration votesIn;
+
+  /**
+   * The followers that form a quorum without this one, and their configuration. Also the loop's.
+   */
+  private List<RaftPeerId> standIns = List.of();
+
+  private @Nullable RaftConfiguration standInsOf;
 
   private volatile long laterTerm = -1;
   private volatile boolean installing;
@@ -331,6 +339,32 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     }
     matches.sort(Comparator.naturalOrder());
     return Math.max(committed(), matches.get((matches.size() - 1) / 2)) + 1;
+  }
+
+  @Override
+  public boolean isSpare() {
+    RaftConfiguration nodes = getServer().getRaftConf();
+    if (nodes != standInsOf) {
+      standInsOf = nodes;
+      standIns = SpareRule.quorumWithout(getFollowerId(), getServer().getId(), nodes);
+    }
+    Conversation own = conversation;
+    if (own == null
+        || standIns.isEmpty()
+        || next() >= logEnd.get()
+        || nodes.getLogEntryIndex() > match()
+        || transport.isTransferring()) {
+      return false;
+    }
+    // All pipelines run on this loop.
+    for (int i = 0; i < standIns.size(); i++) {
+      PipelinedLogAppender other = transport.appender(standIns.get(i));
+      Conversation theirs = other == null ? null : other.conversation;
+      if (theirs == null || !theirs.pipeline.canStandInFor(own.pipeline)) {
+        return false;
+      }
+    }
+    return true;
   }
 
   @Override

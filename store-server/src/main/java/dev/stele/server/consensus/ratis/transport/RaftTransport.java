@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -70,7 +71,11 @@ final class RaftTransport implements RaftServerRpc {
   private final RaftGroupId groupId;
   private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
-  private final Map<RaftPeerId, PipelinedLogAppender> appenders = new ConcurrentHashMap<>();
+
+  /** In the order of {@link SpareRule}, so that a spare follower gets each entry last. */
+  private final Map<RaftPeerId, PipelinedLogAppender> appenders =
+      new ConcurrentSkipListMap<>(SpareRule.ORDER);
+
   private final AtomicInteger transfers = new AtomicInteger();
   private @Nullable TransportThreads threads;
   private volatile @Nullable RaftRequestHandler requests;

@@ -24,6 +24,7 @@ final class AppendPipelineTest {
       world.reordering = random.nextBoolean();
       world.breaking = random.nextInt(3) == 0 ? 0.02 : 0;
       world.failing = random.nextInt(4) == 0 ? 0.1 : 0;
+      world.spare = seed % 2 == 0;
       for (int i = 0; i < ENTRIES; i++) {
         world.append();
         world.runFor(random.nextInt(3_000_000));
@@ -156,6 +157,58 @@ final class AppendPipelineTest {
       world.runFor(AppendPipeline.NOTICE_NANOS * 9 / 10);
     }
     return world.sentHeartbeats - before;
+  }
+
+  @Test
+  void spareFollowerGetsAStreamInBatchesAndItsEndAfterTheDelay() {
+    SimFollower world = following();
+    world.spare = true;
+    assertThat(appendsForEntries(world, 18)).as("before it is a stream").isEqualTo(18);
+
+    assertThat(appendsForEntries(world, 40)).isBetween(11L, 13L);
+
+    world.runFor(AppendPipeline.NOTICE_NANOS + 2_000_000);
+    assertThat(world.isWhole()).isTrue();
+  }
+
+  @Test
+  void spareFollowerWhoseClientsWaitGetsEveryEntryAtOnce() {
+    SimFollower world = following();
+    world.spare = true;
+    appendsForEntries(world, 40);
+
+    world.pipeline.commitsWanted();
+
+    assertThat(appendsForEntries(world, 40)).isEqualTo(40);
+  }
+
+  @Test
+  void stalledOrSlowFollowerStandsInForNoOther() {
+    SimFollower stalled = following();
+    SimFollower slow = following();
+    AppendPipeline spare = following().pipeline;
+    assertThat(stalled.pipeline.canStandInFor(spare)).isTrue();
+
+    stalled.silent = true;
+    stalled.append();
+    stalled.commitAll();
+    slow.extraSyncNanos = 20_000_000;
+    slow.append();
+    slow.runFor(100_000_000);
+
+    assertThat(stalled.pipeline.canStandInFor(spare)).isFalse();
+    assertThat(slow.isWhole()).isTrue();
+    assertThat(slow.pipeline.canStandInFor(spare)).isFalse();
+  }
+
+  /** Appends an entry every 3 ms, and counts the requests that carry them. */
+  private static long appendsForEntries(SimFollower world, int entries) {
+    long before = world.sentAppends;
+    for (int i = 0; i < entries; i++) {
+      world.append();
+      world.runFor(3_000_000);
+    }
+    return world.sentAppends - before;
   }
 
   @Test

@@ -24,7 +24,7 @@ final class ApplyPacerTest {
 
   @Test
   void appendAfterAPauseIsAppliedAtOnce() {
-    ticker.advanceMillis(AppendPipeline.NOTICE_NANOS / 1_000_000);
+    ticker.advanceMillis(ApplyPacer.PAUSE_NANOS / 1_000_000);
 
     assertThat(defersAfter(1)).isFalse();
   }

@@ -32,6 +32,8 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   double breaking;
   double failing;
   boolean reordering;
+  boolean spare;
+  long extraSyncNanos;
   boolean silent;
   boolean silentOnAppends;
   long term = LEADERS_TERM;
@@ -196,7 +198,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     }
     AppendEntriesReplyProto reply = follow(request);
     long flush = request.getEntriesCount() == 0 ? 10_000L : 100_000L + random.nextInt(1_000_000);
-    Runnable answering = () -> after(flush, () -> answer(sent, at, reply));
+    Runnable answering = () -> after(flush + extraSyncNanos, () -> answer(sent, at, reply));
     if (silent || (silentOnAppends && request.getEntriesCount() > 0)) {
       held.add(answering);
     } else {
@@ -261,6 +263,16 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     return next < leadersTerms.size()
         ? request(Math.min(leadersTerms.size(), next + MOST_OF_AN_APPEND))
         : null;
+  }
+
+  @Override
+  public boolean isSpare() {
+    return spare && next < leadersTerms.size();
+  }
+
+  /** Another follower has acknowledged the whole log. */
+  void commitAll() {
+    commit = leadersTerms.size() - 1;
   }
 
   @Override
