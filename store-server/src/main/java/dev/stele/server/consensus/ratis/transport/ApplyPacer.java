@@ -12,7 +12,7 @@ final class ApplyPacer {
   /** A larger backlog would outlive the young generation, and delay the next client. */
   static final int BATCH_BYTES = 16 << 10;
 
-  /** The longest that a batch collects entries. */
+  /** The next commit after this time ends a batch. Ratis's apply thread also polls every 100 ms. */
   static final long BATCH_NANOS = 40_000_000;
 
   /** Longer than the interval of a spare follower's appends. */

@@ -272,7 +272,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
 
   /** Another follower has acknowledged the whole log. */
   void commitAll() {
-    commit = leadersTerms.size() - 1;
+    commit = leadersTerms.size() - 1L;
   }
 
   @Override
