@@ -261,12 +261,13 @@ final class AppendPipeline {
 
   /**
    * Whether this follower gets small appends, has all committed entries, and is at most a quarter
-   * slower than that of {@code other}. If it stalls, this ends as soon as the other commits an
-   * entry.
+   * slower than that of {@code other}. It must not be eager, which is how a follower that may not
+   * campaign declines. If it stalls, this ends as soon as the other commits an entry.
    */
   boolean canStandInFor(AppendPipeline other) {
     return wire.isUp()
         && !probing
+        && !eager
         && lastAppendBytes <= SMALL_APPEND_BYTES
         && leading.match() >= leading.committed()
         && latencyNanos <= other.latencyNanos + other.latencyNanos / 4;

@@ -5,14 +5,14 @@ import dev.stele.server.port.Ticker;
 
 /**
  * Decides whether a follower applies a commit at once. Without a client that waits, it applies
- * small entries in batches if they follow each other closely. The leader ends the last batch with a
- * heartbeat, which carries the final commit.
+ * small entries in batches if they follow each other closely. The last batch waits for a heartbeat,
+ * or for the timeout of Ratis's apply thread, which is 100 ms.
  */
 final class ApplyPacer {
   /** A larger backlog would outlive the young generation, and delay the next client. */
   static final int BATCH_BYTES = 16 << 10;
 
-  /** The next commit after this time ends a batch. Ratis's apply thread also polls every 100 ms. */
+  /** The next commit after this time ends a batch. */
   static final long BATCH_NANOS = 40_000_000;
 
   /** Longer than the interval of a spare follower's appends. */

@@ -566,6 +566,10 @@ final class InboundConnections {
       long leaderTerm = append.request().getLeaderTerm();
       if (reply.getResult() != AppendResult.NOT_LEADER) {
         leader = append.caller();
+        if (!settings.votes().mayStand()) {
+          // Keeps the leader from batching: no other follower could win against a longer log here.
+          append.caller().wantCommits(append.atNanos());
+        }
         settings.commits().heard(leaderTerm, committed(append.request()), append.atNanos());
       }
       boolean taken = reply.getResult() == AppendResult.SUCCESS;

@@ -46,6 +46,9 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private static final long LONGEST_TICK_MILLIS = 50;
   private static final int TICKS_PER_ELECTION = 8;
 
+  /** A spare follower that lacks more entries is catching up, and gets them at once. */
+  private static final int MAX_BATCHED_ENTRIES = 32;
+
   private static final long LOG_EVERY_NANOS = 60_000_000_000L;
 
   private final RaftTransport transport;
@@ -352,6 +355,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     if (own == null
         || standIns.isEmpty()
         || next() >= logEnd.get()
+        || logEnd.get() - next() > MAX_BATCHED_ENTRIES
         || nodes.getLogEntryIndex() > match()
         || transport.isTransferring()) {
       return false;

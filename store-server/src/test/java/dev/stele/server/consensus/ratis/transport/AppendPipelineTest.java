@@ -201,6 +201,19 @@ final class AppendPipelineTest {
     assertThat(slow.pipeline.canStandInFor(spare)).isFalse();
   }
 
+  @Test
+  void followerThatAsksForCommitsOrIsDisconnectedStandsInForNoOther() {
+    SimFollower eager = following();
+    SimFollower disconnected = following();
+    AppendPipeline spare = following().pipeline;
+
+    eager.pipeline.commitsWanted();
+    disconnected.drop("by the test");
+
+    assertThat(eager.pipeline.canStandInFor(spare)).isFalse();
+    assertThat(disconnected.pipeline.canStandInFor(spare)).isFalse();
+  }
+
   /** Appends an entry every 3 ms, and counts the requests that carry them. */
   private static long appendsForEntries(SimFollower world, int entries) {
     long before = world.sentAppends;

@@ -22,7 +22,7 @@ final class DirectCommitTest {
     for (int digits = 0; digits < Math.pow(INDEXES, followers); digits++) {
       long[] matches = new long[followers];
       for (int i = 0, rest = digits; i < followers; i++, rest /= INDEXES) {
-        matches[i] = rest % INDEXES - 1;
+        matches[i] = rest % INDEXES - 1L;
       }
 
       long index = DirectCommit.quorumIndex(matches.clone());

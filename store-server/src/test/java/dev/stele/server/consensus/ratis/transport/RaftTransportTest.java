@@ -92,6 +92,7 @@ final class RaftTransportTest {
   private String at1;
   private String at2;
   private volatile boolean durable = true;
+  private volatile boolean mayStand = true;
   private NodeTls tls = NodeTls.OFF;
   private Map<String, String> settled = Map.of();
   private final Set<String> denied = ConcurrentHashMap.newKeySet();
@@ -363,6 +364,26 @@ final class RaftTransportTest {
     assertThatThrownBy(() -> answer(leader)).hasMessageContaining("later term");
   }
 
+  /** Otherwise the leader could give it the longest log, and no follower could win an election. */
+  @Test
+  void followerThatMayNotCampaignAsksForEachCommit() throws Exception {
+    appends.add(CompletableFuture.completedFuture(taken(5)));
+    appends.add(CompletableFuture.completedFuture(taken(6)));
+    flushed = 6;
+    started("n1", "secret", at1);
+    RawPeer leader = RawPeer.open(at1);
+    peers.add(leader);
+    leader.asksForProgress = true;
+    leader.greet(new PeerIdentity("n2", "secret"), GROUP, "n1");
+    leader.append(append(5));
+    assertThat(leader.read().kind()).isEqualTo(FrameKind.ANSWER);
+
+    mayStand = false;
+    leader.append(append(6));
+
+    assertThat(leader.read().kind()).isEqualTo(FrameKind.WANT_COMMITS);
+  }
+
   private static AppendEntriesReplyProto answer(RawPeer leader) {
     try {
       return leader.readAnswer(AppendEntriesReplyProto.parser());
@@ -517,9 +538,17 @@ final class RaftTransportTest {
             GROUP,
             listen,
             Network.REAL,
-            term -> {
-              if (!durable) {
-                throw new IllegalStateException("not durable");
+            new TransportSettings.VoteGuard() {
+              @Override
+              public void syncBeforeSend(long term) {
+                if (!durable) {
+                  throw new IllegalStateException("not durable");
+                }
+              }
+
+              @Override
+              public boolean mayStand() {
+                return mayStand;
               }
             },
             (term, index, atNanos) -> {},

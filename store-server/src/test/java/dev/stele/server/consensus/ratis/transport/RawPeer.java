@@ -33,6 +33,9 @@ public final class RawPeer implements AutoCloseable {
   private final DataOutputStream out;
   private long nextCall;
 
+  /** Whether its claim accepts reports of progress and requests for commits. */
+  boolean asksForProgress;
+
   RawPeer(Socket socket) throws IOException {
     this.socket = socket;
     socket.setSoTimeout(MAX_WAIT_MILLIS);
@@ -104,7 +107,8 @@ public final class RawPeer implements AutoCloseable {
     Handshake greeting = new Handshake(identity, group);
     ByteString theirs = Handshake.readChallenge(read(FrameKind.CHALLENGE).payload());
     Parties parties = new Parties(identity.memberId(), called, Handshake.nonce(), theirs);
-    write(FrameKind.CLAIM, 0, greeting.claim(parties));
+    write(
+        FrameKind.CLAIM, asksForProgress ? Handshake.PROGRESS_WANTED : 0, greeting.claim(parties));
     byte[] proof = read(FrameKind.WELCOME).payload();
     if (!greeting.matches(Part.CALLED, parties, proof)) {
       throw new IOException("who answers is not " + called);
