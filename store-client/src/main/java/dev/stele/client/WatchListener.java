@@ -5,8 +5,8 @@ import dev.stele.client.error.SteleException;
 
 /**
  * Receives a watch's events. Its methods are called one at a time and in order, on the threads of
- * {@link StoreClientBuilder#watchExecutor}. They may block: the watch then buffers up to 4 MiB and
- * applies backpressure, while other watches continue.
+ * {@link StoreClientBuilder#watchExecutor}. They may block: the watch then buffers up to 2 MiB, or
+ * 4 MiB on a stream of its own, and applies backpressure, while other watches continue.
  *
  * <p>An exception that a method throws ends the watch as FAILED. It is logged and passed to {@link
  * #onStatus} and {@link Watch#closed}.
