@@ -488,7 +488,11 @@ public final class StoreServer implements AutoCloseable {
       failure = e;
     }
     threads.awaitEnd(false);
-    announceStop(failure);
+    try {
+      announceStop(failure);
+    } catch (RuntimeException | LinkageError logFailed) {
+      // The node has stopped. An uncaught exception could also end the application.
+    }
   }
 
   private void closeComponents(String manner, boolean graceful) {

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -137,6 +138,9 @@ final class EmbeddedNodeTest {
         };
     LoggerContext logs = (LoggerContext) LoggerFactory.getILoggerFactory();
     logs.addTurboFilter(brokenLog);
+    Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
+    CompletableFuture<Throwable> uncaught = new CompletableFuture<>();
+    Thread.setDefaultUncaughtExceptionHandler((thread, e) -> uncaught.complete(e));
     try {
       assertThatThrownBy(() -> StoreServer.start(config)).hasMessage("the log failed");
       assertThat(threadsOfTheNode()).isEmpty();
@@ -150,7 +154,9 @@ final class EmbeddedNodeTest {
             .hasValueSatisfying(fault -> assertThat(fault.cause()).hasMessage("injected"));
         await().atMost(SOON).until(() -> threadsOfTheNode().isEmpty());
       }
+      assertThat(uncaught).as("what reached the application's handler").isNotDone();
     } finally {
+      Thread.setDefaultUncaughtExceptionHandler(before);
       logs.getTurboFilterList().remove(brokenLog);
     }
   }
