@@ -162,7 +162,7 @@ final class EtcdRulesTest {
         .containsExactly(deepest);
     EtcdTxn tooDeep = txn(deepest);
     assertThat(why(tooDeep)).isEqualTo(EtcdRefusal.TOO_MANY_OPERATIONS);
-    assertThatIllegalArgumentException().isThrownBy(() -> EntryCodec.encodedBytes(tooDeep));
+    assertThatIllegalArgumentException().isThrownBy(() -> new EntryCodec.Prepared(tooDeep).bytes());
   }
 
   @Test

@@ -132,11 +132,6 @@ public final class EntryCodec {
     return withCallers.isPresent() ? withCallers.get() : BareEntryCodec.read(array, offset, length);
   }
 
-  /** An upper bound on the bytes that {@code command} adds to an entry; exact without a caller. */
-  public static int encodedBytes(Command command) {
-    return new Prepared(command).bytes();
-  }
-
   /** The name of the largest field of {@code command}. The requests use the same names. */
   public static String largestField(Command command) {
     dev.stele.proto.log.v1.Command outer = message(command);

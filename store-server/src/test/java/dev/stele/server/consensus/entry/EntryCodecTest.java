@@ -229,7 +229,7 @@ final class EntryCodecTest {
       @ForAll long wall) {
     int bound = EntryCodec.overheadBytes();
     for (Command command : commands) {
-      bound += EntryCodec.encodedBytes(command);
+      bound += new EntryCodec.Prepared(command).bytes();
     }
     assertThat(EntryCodec.encode(new Stamp(term, time, wall), commands).length)
         .isLessThanOrEqualTo(bound);
@@ -308,14 +308,14 @@ final class EntryCodecTest {
             Collections.nCopies(Limits.GUARDS_MAX, lease));
     assertThat(txn.sizeBytes())
         .isBetween(Limits.TXN_MAX_BYTES - 1_000L, (long) Limits.TXN_MAX_BYTES);
-    assertThat(EntryCodec.encodedBytes(txn) + EntryCodec.overheadBytes())
+    assertThat(new EntryCodec.Prepared(txn).bytes() + EntryCodec.overheadBytes())
         .isLessThan(Limits.ENTRY_MAX_BYTES);
     List<Operation> ranges =
         Collections.nCopies(
             Limits.TXN_MAX_OPERATIONS,
             new Operation.ListFacts(
                 new KeyRange(key.bytes(), Optional.of(key.bytes().next())), 1_000, true));
-    assertThat(EntryCodec.encodedBytes(new Txn(List.of(), ranges, ranges, List.of())))
+    assertThat(new EntryCodec.Prepared(new Txn(List.of(), ranges, ranges, List.of())).bytes())
         .isLessThan(Limits.ENTRY_MAX_BYTES / 2);
   }
 

@@ -377,7 +377,7 @@ final class ProposerTest {
   @Test
   void aCommandThatJustFitsIsSentAndALargerOneIsRefused() {
     int room = Limits.ENTRY_MAX_BYTES - EntryCodec.overheadBytes();
-    int around = EntryCodec.encodedBytes(large(room)) - room;
+    int around = new EntryCodec.Prepared(large(room)).bytes() - room;
     send(large(room - around));
     work();
     assertThat(submitted).hasSize(1);
