@@ -50,6 +50,14 @@ record NodeComponents(
   }
 
   /**
+   * The same for a node that was removed. It receives no more entries, so no call waits for one.
+   */
+  void closeRemoved() {
+    consensus.endReads();
+    close();
+  }
+
+  /**
    * Closes a node that reopens immediately. The cluster may need its vote, or its copy of an entry,
    * to have a leader at all. So it does not wait for calls that wait for another node, which may in
    * turn be waiting for this one. Their callers receive an error and continue at another node.

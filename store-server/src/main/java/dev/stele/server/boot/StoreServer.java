@@ -500,7 +500,10 @@ public final class StoreServer implements AutoCloseable {
     try {
       LOG.atInfo().addKeyValue("node", nodeId()).addKeyValue("manner", manner).log("stopping");
     } finally {
-      lifecycle.end(graceful ? NodeComponents::close : NodeComponents::kill);
+      lifecycle.end(
+          !graceful
+              ? NodeComponents::kill
+              : removed ? NodeComponents::closeRemoved : NodeComponents::close);
     }
   }
 

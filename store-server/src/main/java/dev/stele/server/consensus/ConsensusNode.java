@@ -426,9 +426,8 @@ public final class ConsensusNode implements Replication, AutoCloseable {
 
   /**
    * Completes all calls that are waiting for this node to apply more of the log. Call this before
-   * the node closes to reopen on a downloaded snapshot. The log cannot supply the entries that
-   * those calls need, so the listener would wait for calls that are themselves waiting for the
-   * reopen.
+   * the node closes to reopen on a downloaded snapshot, or after its removal. The log cannot supply
+   * the entries that those calls need, so the listener would wait for them in vain.
    */
   @Override
   public void endReads() {

@@ -54,7 +54,7 @@ public interface Replication {
   /** The first step of a graceful shutdown. */
   void handOver();
 
-  /** The first step of reopening on a snapshot. */
+  /** Ends the waits for entries, which a node that reopens or was removed will not receive. */
   void endReads();
 
   /** Stops applying entries, and tells no peer. */
