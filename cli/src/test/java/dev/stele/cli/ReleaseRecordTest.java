@@ -57,7 +57,7 @@ final class ReleaseRecordTest {
 
   private static final String COMPARISON =
       """
-      jq -n '["failover", "claims-spread", "get-64", "tls-put-64", "put-64", "put-1", "watch-delay", "light-memory"] | {
+      jq -n '["failover", "claims-spread", "get-64", "put-64", "put-1", "watch-delay", "light-memory", "large-memory"] | {
         rounds: 3, machine: {cores: 2}, contenders: [{name: "stele"}, {name: "etcd", version: "etcd Version: 3.5.1"}],
         rows: map({id: ., figures: [{contender: "stele", median: 1234567.4}, {contender: "etcd", median: 0.876}]}),
         ratios: map({row: ., of: "stele", peer: "etcd", verdict: "behind"})

@@ -44,7 +44,7 @@ import picocli.CommandLine.Spec;
           + " and the ranges of the rounds do not overlap.",
       "",
       "Writes results.csv, report.md and chart.svg to --out after each system's turn, and on"
-          + " Ctrl-C, and chart.png at the end. Takes about 25 minutes, 15 with --headline, or 6 with --quick.",
+          + " Ctrl-C, and chart.png at the end. Takes about 30 minutes, 20 with --headline, or 7 with --quick.",
       "",
       "Exits with code 3 if nothing could be measured."
     },

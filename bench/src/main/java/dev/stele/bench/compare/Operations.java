@@ -11,11 +11,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -26,6 +28,8 @@ public final class Operations {
 
   public static final int KEYS = 10_000;
   public static final int VALUE_BYTES = 256;
+
+  static final int LARGE_VALUE_BYTES = 10_000;
 
   /** In the mixed load, one in this many operations is a write. */
   private static final int WRITE_EACH = 5;
@@ -78,13 +82,33 @@ public final class Operations {
   public static void fill(LoadRunner runner, Driver driver, String prefix, int from, int to)
       throws IOException, InterruptedException {
     byte[] value = value(0);
-    int written =
-        runner.forEach(
-            from,
-            to,
-            LoadRunner.SWEEP_CLIENTS,
-            number -> driver.put(Driver.key(prefix, number), value),
-            FILL_TIMEOUT);
+    fill(
+        runner,
+        from,
+        to,
+        LoadRunner.SWEEP_CLIENTS,
+        number -> driver.put(Driver.key(prefix, number), value));
+  }
+
+  /** Adds values that all differ and do not compress. */
+  static void fillLarge(LoadRunner runner, Driver driver, int megabytes)
+      throws IOException, InterruptedException {
+    fill(
+        runner,
+        0,
+        megabytes * (1_000_000 / LARGE_VALUE_BYTES),
+        Row.LARGE_MEMORY.clients,
+        number -> {
+          byte[] value = new byte[LARGE_VALUE_BYTES];
+          new SplittableRandom(number).nextBytes(value);
+          return driver.put(Driver.key("large/", number), value);
+        });
+  }
+
+  private static void fill(
+      LoadRunner runner, int from, int to, int clients, IntFunction<CompletableFuture<?>> put)
+      throws IOException, InterruptedException {
+    int written = runner.forEach(from, to, clients, put, FILL_TIMEOUT);
     if (written < to - from) {
       throw new IOException("only " + written + " of " + (to - from) + " keys could be written");
     }

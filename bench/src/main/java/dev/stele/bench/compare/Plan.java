@@ -131,8 +131,12 @@ record Plan(
   }
 
   String title(Row row) {
-    return row == Row.RESTART
-        ? String.format(Locale.ROOT, "%s with %,d keys", row.title, times.restartKeys())
-        : row.title;
+    return switch (row) {
+      case RESTART ->
+          String.format(Locale.ROOT, "%s with %,d keys", row.title, times.restartKeys());
+      case LARGE_MEMORY ->
+          String.format(Locale.ROOT, "%s of %,d MB", row.title, times.largeMegabytes());
+      default -> row.title;
+    };
   }
 }

@@ -41,7 +41,9 @@ public enum Row {
   /** Covers all rows since the warm-up, through all clients of the cluster. */
   GC_PAUSE("longest GC pause under load", Kind.GC_PAUSE, 0, Unit.MILLIS),
   FAILOVER("failover, kill -9 of the leader", Kind.FAILOVER, 64, Unit.MILLIS),
-  RESTART("restart of one node", Kind.RESTART, 0, Unit.MILLIS);
+  RESTART("restart of one node", Kind.RESTART, 0, Unit.MILLIS),
+  /** Last, because the data would slow down any later row. */
+  LARGE_MEMORY("RSS of a node with a large store", Kind.LARGE_STORE, 16, Unit.MEGABYTES);
 
   /**
    * When a row runs in the life of a cluster. Only those in {@link #LOAD} are run by each client.
@@ -67,7 +69,8 @@ public enum Row {
     KUBERNETES,
     GC_PAUSE,
     FAILOVER,
-    RESTART
+    RESTART,
+    LARGE_STORE
   }
 
   /** What a row's result measures. */
@@ -116,7 +119,7 @@ public enum Row {
   Stage stage() {
     return switch (kind) {
       case NEW_CLUSTER, NEW_LEADER -> Stage.BEFORE_WARMUP;
-      case GC_PAUSE, FAILOVER, RESTART -> Stage.AFTER_LOAD;
+      case GC_PAUSE, FAILOVER, RESTART, LARGE_STORE -> Stage.AFTER_LOAD;
       default -> Stage.LOAD;
     };
   }

@@ -106,6 +106,10 @@ final class RowLoad implements Comparison.Load {
         Operations.fill(runner, driver(step), "restart/", 0, times.restartKeys());
         yield FaultRows.restart(cluster);
       }
+      case LARGE_STORE -> {
+        Operations.fillLarge(runner, driver(step), times.largeMegabytes());
+        yield Machine.residentMemory(cluster);
+      }
       default -> load(step, times.settle(row), times.measured(row)).requireOperations();
     };
   }

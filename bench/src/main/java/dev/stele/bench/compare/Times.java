@@ -13,8 +13,15 @@ import org.jspecify.annotations.Nullable;
  * @param settle unmeasured load before the measured time of a row
  * @param paced measured time of the loads at a low, fixed rate, which need it for a stable p99
  * @param restartKeys number of keys when a node is restarted
+ * @param largeMegabytes size of the values that make a store large
  */
-record Times(Duration warmup, Duration row, Duration settle, Duration paced, int restartKeys) {
+record Times(
+    Duration warmup,
+    Duration row,
+    Duration settle,
+    Duration paced,
+    int restartKeys,
+    int largeMegabytes) {
   /** For all rows. */
   static final Times FULL =
       new Times(
@@ -22,12 +29,18 @@ record Times(Duration warmup, Duration row, Duration settle, Duration paced, int
           Duration.ofSeconds(3),
           Duration.ofMillis(300),
           Duration.ofSeconds(30),
-          200_000);
+          200_000,
+          1_000);
 
   /** For the manual's performance page. */
   static final Times HEADLINE =
       new Times(
-          Duration.ofSeconds(6), Duration.ofSeconds(2), FULL.settle, FULL.paced, FULL.restartKeys);
+          Duration.ofSeconds(6),
+          Duration.ofSeconds(2),
+          FULL.settle,
+          FULL.paced,
+          FULL.restartKeys,
+          FULL.largeMegabytes);
 
   /** For a quick look. */
   static final Times QUICK =
@@ -36,7 +49,8 @@ record Times(Duration warmup, Duration row, Duration settle, Duration paced, int
           Duration.ofSeconds(2),
           Duration.ofMillis(300),
           Duration.ofSeconds(8),
-          20_000);
+          20_000,
+          100);
 
   /** The same with the options that are not null. */
   Times with(@Nullable Integer warmupSeconds, @Nullable Integer keys) {
@@ -47,7 +61,8 @@ record Times(Duration warmup, Duration row, Duration settle, Duration paced, int
         row,
         settle,
         paced,
-        keys == null ? restartKeys : Ranges.within("restart-keys", keys, 1, 1_000_000));
+        keys == null ? restartKeys : Ranges.within("restart-keys", keys, 1, 1_000_000),
+        largeMegabytes);
   }
 
   /** The load generator compiles its watch code only slowly at a low rate. */

@@ -32,7 +32,8 @@ final class RowLoadTest {
           Duration.ofMillis(100),
           Duration.ofMillis(20),
           Duration.ofMillis(300),
-          500);
+          500,
+          3);
 
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final FakeCluster cluster = new FakeCluster();
@@ -172,6 +173,13 @@ final class RowLoadTest {
     assertThat(cluster.faults).containsExactly("kill 2", "start 2");
     assertThat(cluster.puts).hasValue(SHORT.restartKeys());
     assertThat(measured.value()).isNotNegative();
+  }
+
+  @Test
+  void aLargeStoreIsFilledToItsSize() throws Exception {
+    Measured measured = measure(Row.LARGE_MEMORY);
+    assertThat(cluster.puts.get() * Operations.LARGE_VALUE_BYTES).isEqualTo(3_000_000);
+    assertThat(measured.value()).isPositive();
   }
 
   @Test
