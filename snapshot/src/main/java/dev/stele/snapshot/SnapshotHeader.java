@@ -20,8 +20,8 @@ import java.util.Objects;
  * @param producer the program that wrote it, human-readable
  * @param format the file format: 1, which every release reads; 2, which adds authors; or 3, which
  *     adds {@code keepsLeases}
- * @param keepsLeases whether a restore keeps the leases instead of ending them. Safe only if
- *     nothing was written after the snapshot, as with an import from etcd
+ * @param keepsLeases whether a restore keeps the leases of etcd clients instead of ending them.
+ *     Safe only if nothing was written after the snapshot, as with an import from etcd
  */
 public record SnapshotHeader(
     String clusterId,

@@ -180,9 +180,9 @@ public final class SnapshotRestore implements AutoCloseable {
   }
 
   /**
-   * Writes the store of a node, then ends all leases unless the header keeps them. The facts keep
-   * their revisions, which are all below the compaction revision. History and client sessions are
-   * not restored. Blocks on disk I/O.
+   * Writes the store of a node, then ends the leases, except etcd's if the header keeps them. The
+   * facts keep their revisions, which are all below the compaction revision. History and client
+   * sessions are not restored. Blocks on disk I/O.
    *
    * @param directory is created; must be empty
    * @param progress periodically receives the {@link FactSource#position}
@@ -210,7 +210,7 @@ public final class SnapshotRestore implements AutoCloseable {
     try (RocksStateStore store = RocksStateStore.open(directory, settings)) {
       requireWhole(store.latest(), contents);
       countTenants(store);
-      long leases = header().keepsLeases() ? 0 : LeaseEnds.endAll(store);
+      long leases = LeaseEnds.end(store, header().keepsLeases());
       LogPosition applied = store.flush();
       return new Restored(
           reader.summary(contents.hash),
@@ -282,7 +282,7 @@ public final class SnapshotRestore implements AutoCloseable {
    * @param summary of the snapshot, which was read to its end
    * @param identity see {@link SnapshotRestore#identity}
    * @param leases the number of leases that were ended
-   * @param keptLeases whether the snapshot's leases were kept instead
+   * @param keptLeases whether the leases of etcd clients were kept
    * @param applied the log of the new cluster starts after this position
    * @param meta the store's metadata
    * @param authMode what the cluster does with calls that no permission allows: {@code open},
@@ -312,7 +312,7 @@ public final class SnapshotRestore implements AutoCloseable {
   }
 
   /**
-   * Ends all leases of a restored state as if they had expired, and applies the policies to the
+   * Ends the leases of a restored state as if they had expired, and applies the policies to the
    * facts that are bound to them. No client can still hold one, because a holder can't renew a
    * lease from another cluster epoch.
    */
@@ -322,16 +322,18 @@ public final class SnapshotRestore implements AutoCloseable {
     /**
      * Commits one entry for each lease, after the applied position.
      *
-     * @return the number of leases
+     * @param keepsEtcdLeases whether those remain. Their clients know no fencing token
+     * @return the number of leases that were ended
      */
-    static long endAll(StateStore store) {
+    static long end(StateStore store, boolean keepsEtcdLeases) {
       List<LeaseRef> held = new ArrayList<>();
       store
           .latest()
           .scan(
               Leases.ALL,
               row -> {
-                if (row instanceof Fact lease) {
+                if (row instanceof Fact lease
+                    && !(keepsEtcdLeases && lease.key().name().startsWith(EtcdKeys.LEASE_PREFIX))) {
                   held.add(new LeaseRef(lease.key().name(), lease.modRevision()));
                 }
                 return true;

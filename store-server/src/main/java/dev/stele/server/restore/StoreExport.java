@@ -3,10 +3,8 @@ package dev.stele.server.restore;
 
 import dev.stele.server.api.grpc.parse.SavedBodies;
 import dev.stele.server.core.model.ClusterIdentity;
-import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;
 import dev.stele.snapshot.SnapshotFact;
@@ -30,20 +28,11 @@ public final class StoreExport {
   /**
    * The header for the state of {@code view}.
    *
-   * @param keepsEtcdLeases whether a restore keeps the leases, as etcd does. Not if there is a
-   *     native one, whose fencing token must end with its epoch
+   * @param keepsEtcdLeases whether a restore keeps the leases of etcd clients, as etcd does
    */
   public static SnapshotHeader header(View view, Instant takenAt, boolean keepsEtcdLeases) {
     StoreMeta meta = view.meta();
     ClusterIdentity identity = meta.identity().orElseThrow();
-    long[] etcdLeases = {0};
-    view.scan(
-        EtcdKeys.LEASES,
-        row -> {
-          etcdLeases[0] += row instanceof Fact ? 1 : 0;
-          return true;
-        });
-    boolean keepsLeases = keepsEtcdLeases && etcdLeases[0] == meta.usage().facts(KindNames.LEASE);
     int format = meta.hasPermissions() ? FORMAT_WITH_PERMISSIONS : 1;
     return new SnapshotHeader(
         identity.clusterId(),
@@ -54,8 +43,8 @@ public final class StoreExport {
         takenAt,
         List.of(),
         "stele snapshot recover",
-        keepsLeases ? FORMAT_WITH_LEASES : format,
-        keepsLeases);
+        keepsEtcdLeases ? FORMAT_WITH_LEASES : format,
+        keepsEtcdLeases);
   }
 
   public static SnapshotSummary write(View view, SnapshotHeader header, OutputStream out)

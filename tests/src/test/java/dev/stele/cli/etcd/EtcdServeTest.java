@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.cli.PatientClient;
 import dev.stele.client.Keys;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.proto.peer.v1.EtcdMemberRequest;
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
@@ -500,6 +501,26 @@ final class EtcdServeTest {
       long whenHealthy = a.server().revision();
       // The epoch skips far ahead. The member's own registration takes a few revisions.
       assertThat(a.ready().server().revision()).isLessThan(whenHealthy + 100);
+    }
+  }
+
+  /** Scheduled backups hold a native lease. */
+  @Test
+  void aForcedMemberKeepsEtcdLeasesAndEndsNativeOnes() throws Exception {
+    String lease;
+    try (ServedMember a = new ServedMember(directory, "a").startWithoutPeerTls().ready();
+        StoreClient store = PatientClient.connect(a.server().apiAddress().toString())) {
+      lease = a.etcdctl("lease grant 600").split(" ", -1)[1];
+      assertThat(a.etcdctl("put key value --lease=" + lease)).isEqualTo("OK");
+      store.leases().grant("publisher", LeaseOptions.ttl(Duration.ofHours(1))).join();
+    }
+
+    try (ServedMember moved =
+            new ServedMember(directory, "a").startWithoutPeerTls("--force-new-cluster").ready();
+        StoreClient store = PatientClient.connect(moved.server().apiAddress().toString())) {
+      assertThat(moved.etcdctl("lease timetolive --keys " + lease))
+          .contains("attached keys([key])");
+      assertThat(store.leases().get("publisher").join()).isEmpty();
     }
   }
 

@@ -161,6 +161,22 @@ final class ServedMember implements AutoCloseable {
     return startWith(flags);
   }
 
+  /** The same for a single member whose native API takes a client without TLS. */
+  ServedMember startWithoutPeerTls(String... more) throws IOException, InterruptedException {
+    String plain = peerUrl.replace("https", "http");
+    return startWith(
+        Stream.concat(
+                Stream.of(
+                    "--name=" + name,
+                    "--listen-client-urls=" + clientUrl,
+                    "--listen-peer-urls=" + plain,
+                    "--initial-advertise-peer-urls=" + plain,
+                    "--cert-file=node.crt",
+                    "--key-file=node.key"),
+                Stream.of(more))
+            .toList());
+  }
+
   /** The same with exactly these flags. */
   ServedMember startWith(List<String> flags) throws IOException, InterruptedException {
     Map<String, String> environment =
