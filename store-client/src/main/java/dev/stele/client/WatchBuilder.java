@@ -43,7 +43,8 @@ public interface WatchBuilder {
    * If the changes that the watch needs next are compacted, restarts from the initial state instead
    * of ending as COMPACTED. Facts that were deleted meanwhile are absent from that state, and get
    * no delete event, except in a watch of {@linkplain #start(FactKind, Consumer) one kind}, which
-   * keeps all keys in memory for that purpose.
+   * keeps the keys that it has delivered in memory for that purpose. Unless it began {@link
+   * #fromInitialState}, it misses the deletes of other facts, and logs a warning.
    */
   WatchBuilder restartWhenCompacted();
 
@@ -118,8 +119,8 @@ public interface WatchBuilder {
    * just been put. An exception that it throws ends the watch.
    *
    * <p>If the initial state starts again, after a reconnect or a compaction, the listener gets only
-   * the difference. A fact that is gone arrives as a delete at the revision of the new state,
-   * without author or previous fact.
+   * the difference. A fact that this watch has delivered and that is gone arrives as a delete at
+   * the revision of the new state, without author or previous fact.
    */
   default <T> Watch start(FactKind<T> kind, Consumer<? super FactEvent<T>> listener) {
     return start(new FactListener<>(kind, listener, true, true));

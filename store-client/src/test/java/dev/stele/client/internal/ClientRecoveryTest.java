@@ -6,6 +6,9 @@ import static dev.stele.client.internal.FakeWatches.problem;
 import static dev.stele.client.internal.FakeWatches.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseHandle;
@@ -19,6 +22,7 @@ import dev.stele.client.Watch;
 import dev.stele.client.WatchBuilder;
 import dev.stele.client.WatchState;
 import dev.stele.client.error.WrongEpochException;
+import dev.stele.client.internal.watch.FactListener;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.replica.Replica;
 import dev.stele.proto.v1.KeepAliveRequest;
@@ -30,6 +34,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** Tests single situations from which a client has to recover by itself. */
 final class ClientRecoveryTest {
@@ -218,6 +223,36 @@ final class ClientRecoveryTest {
     pass(1_000);
     watches().begins().page(50, true, fact(2, "x/a"));
     assertThat(events).containsExactly("PUT a", "PUT b", "DELETE b");
+  }
+
+  @Test
+  void resumedTypedWatchWarnsOnceThatItMissesCompactedDeletes() {
+    Logger logger = (Logger) LoggerFactory.getLogger(FactListener.class);
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    logger.addAppender(log);
+    List<String> events = new ArrayList<>();
+    try {
+      cluster
+          .client("a:1")
+          .watch(Selector.prefix("resumed/"))
+          .from(5)
+          .restartWhenCompacted()
+          .start(Kinds.raw("resumed"), event -> events.add(event.type() + " " + event.key()));
+      watches().ends(problem("COMPACTED"));
+      pass(1_000);
+      watches().begins().page(50, true, fact(2, "resumed/a")).ends(problem("COMPACTED"));
+      pass(1_000);
+      watches().begins().page(90, true);
+    } finally {
+      logger.detachAppender(log);
+    }
+    assertThat(events).containsExactly("PUT resumed/a", "DELETE resumed/a");
+    assertThat(log.list)
+        .extracting(ILoggingEvent::getMessage)
+        .singleElement()
+        .asString()
+        .contains("kind resumed", "revision 50", "misses the deletes", "fromInitialState");
   }
 
   @Test

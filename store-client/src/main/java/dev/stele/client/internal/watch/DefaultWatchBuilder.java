@@ -190,6 +190,10 @@ final class DefaultWatchBuilder implements WatchBuilder {
 
   @Override
   public <T> Watch start(FactKind<T> kind, Consumer<? super FactEvent<T>> listener) {
-    return start(new FactListener<>(kind, listener, deletes, restart));
+    FactListener<T> typed = new FactListener<>(kind, listener, deletes, restart);
+    if (start != Start.Initial.INSTANCE) {
+      typed.startsMidway();
+    }
+    return start(typed);
   }
 }

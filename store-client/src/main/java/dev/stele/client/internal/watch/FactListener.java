@@ -8,6 +8,7 @@ import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchEvent;
 import dev.stele.client.WatchInitial;
 import dev.stele.client.WatchListener;
+import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.FactKind;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -20,6 +21,8 @@ import java.util.function.Consumer;
  * puts of what changed, and deletes of what is gone.
  */
 public final class FactListener<T> implements WatchListener {
+  private static final Log LOG = Log.of(FactListener.class);
+
   private final FactKind<T> kind;
   private final Consumer<? super FactEvent<T>> listener;
   private final boolean deletes;
@@ -30,6 +33,9 @@ public final class FactListener<T> implements WatchListener {
 
   /** Those of them that the current initial state has not listed yet. */
   private Map<FactKey<byte[]>, Long> unconfirmed = new LinkedHashMap<>();
+
+  /** The consumer may have facts from before this watch, whose deletes no difference can show. */
+  private boolean missesDeletes;
 
   /**
    * A listener for one watch.
@@ -49,8 +55,24 @@ public final class FactListener<T> implements WatchListener {
     this.keepsKeys = restarts && deletes;
   }
 
+  /** Call before the watch starts, if it starts without an initial state. */
+  void startsMidway() {
+    missesDeletes = deletes;
+  }
+
   @Override
   public void onInitial(WatchInitial page) {
+    if (missesDeletes) {
+      missesDeletes = false;
+      LOG.atWarn()
+          .log(
+              "a watch of kind "
+                  + kind.name()
+                  + " restarts at revision "
+                  + page.revision()
+                  + " after a compaction, and misses the deletes of facts that it has not"
+                  + " delivered; start it with fromInitialState, or without restartWhenCompacted");
+    }
     if (page.first()) {
       unconfirmed.putAll(delivered);
       delivered = new LinkedHashMap<>();
