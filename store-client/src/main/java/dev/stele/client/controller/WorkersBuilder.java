@@ -10,7 +10,8 @@ public interface WorkersBuilder {
   int DEFAULT_ATTEMPTS = 3;
 
   /**
-   * An unfinished item that has had this many owners is abandoned, because it may be crashing them.
+   * An item that has lost this many owners since it was added or revived is abandoned, because it
+   * may be crashing them. Losses count until the claim's history is compacted; releases do not.
    */
   int MAX_OWNERS = 10;
 
@@ -40,7 +41,10 @@ public interface WorkersBuilder {
    */
   WorkersBuilder ttl(Duration ttl);
 
-  /** Sets the executor for jobs: see {@link ControllerBuilder#executor}. */
+  /**
+   * Sets the executor for jobs: see {@link ControllerBuilder#executor}. A job that it rejects uses
+   * no attempt. It is submitted again with backoff, and no further item is taken until it starts.
+   */
   WorkersBuilder executor(Executor executor);
 
   /** Starts the workers and returns immediately. */

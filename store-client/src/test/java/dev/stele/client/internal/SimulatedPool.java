@@ -4,13 +4,18 @@ package dev.stele.client.internal;
 import com.google.protobuf.ByteString;
 import dev.stele.client.controller.Job;
 import dev.stele.client.controller.Workers;
+import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.client.internal.controller.SimulatedParts;
+import dev.stele.client.internal.controller.WorkThreads;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.Kinds;
+import dev.stele.proto.v1.Change;
 import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.Fact;
+import dev.stele.proto.v1.HistoryRequest;
+import dev.stele.proto.v1.HistoryResponse;
 import dev.stele.proto.v1.LeaseRef;
 import dev.stele.proto.v1.NextClaimRequest;
 import dev.stele.proto.v1.NextClaimResponse;
@@ -21,9 +26,13 @@ import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +40,7 @@ import org.jspecify.annotations.Nullable;
 final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
   private static final String PREFIX = "claim/jobs/";
   private static final int CONCURRENCY = 2;
+  private static final int ATTEMPTS = 2;
 
   /** Longer than an outage. */
   private static final Duration TTL = Duration.ofSeconds(24);
@@ -39,6 +49,11 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
   private final List<String> violations;
   private final Set<String> done = new HashSet<>();
   private final Set<String> doneAtEpoch = new HashSet<>();
+  private final Map<String, Integer> runsAtEpoch = new HashMap<>();
+
+  /** The key of the claim that lost its owner, by revision. */
+  private final Map<Long, String> losses = new HashMap<>();
+
   private int added;
   int requests;
   int jobs;
@@ -48,19 +63,73 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
     this.violations = violations;
   }
 
-  /** Adds an item. Each fifth always fails. */
+  /** Adds an item. Each fifth always fails, and each third was finished and revived often. */
   void add() {
     added++;
-    write(PREFIX + added + (added % 5 == 0 ? "-broken" : ""), Claim.idle(), null);
+    Claim idle = new Claim("", added % 3 == 0 ? WorkersBuilder.MAX_OWNERS : 0, Claim.State.IDLE);
+    write(PREFIX + added + (added % 5 == 0 ? "-broken" : ""), idle, null);
+  }
+
+  /** An operator makes an item idle. */
+  void revive(String item) {
+    long epoch = claim(store.now().get(PREFIX + item)).epoch();
+    write(PREFIX + item, new Claim("", epoch, Claim.State.IDLE), null);
+  }
+
+  /** An owner takes an item, and releases it or is lost. */
+  void passThrough(String item, boolean lost) {
+    String key = PREFIX + item;
+    write(
+        key, new Claim("other", claim(store.now().get(key)).epoch() + 1, Claim.State.OWNED), null);
+    revive(item);
+    if (lost) {
+      losses.put(store.revision(), key);
+    }
+  }
+
+  /** The changes of a claim. */
+  HistoryResponse history(HistoryRequest request) {
+    HistoryResponse.Builder page =
+        HistoryResponse.newBuilder()
+            .setHeader(store.header(SimulatedStore.LEADER, store.revision()));
+    for (long at = store.revision(); at > store.floor(); at--) {
+      Fact fact = store.state(at).get(request.getKey().toStringUtf8());
+      if (fact != null
+          && fact.getModRevision() == at
+          && page.getChangesCount() < request.getLimit()) {
+        String by = losses.containsKey(at) ? "store" : "anonymous";
+        page.addChanges(Change.newBuilder().setRevision(at).setFact(fact).setBy(by));
+      }
+    }
+    return page.build();
+  }
+
+  /** The threads of a process, behind an executor that is sometimes full. */
+  private WorkThreads rejecting(SimulatedProcess life) {
+    return new WorkThreads() {
+      @Override
+      public Running start(Runnable work) {
+        if (!store.faults.calm && store.random.nextInt(4) == 0) {
+          throw new RejectedExecutionException("full");
+        }
+        return life.start(work);
+      }
+
+      @Override
+      public <T> T await(CompletableFuture<T> future) throws InterruptedException {
+        return life.await(future);
+      }
+    };
   }
 
   /** Starts workers in a process. */
   Workers start(SimulatedProcess life, SimulatedParts parts) {
     Set<String> running = new HashSet<>();
     return parts
+        .on(rejecting(life))
         .workers("jobs")
         .concurrency(CONCURRENCY)
-        .attempts(2)
+        .attempts(ATTEMPTS)
         .ttl(TTL)
         .start(
             job -> {
@@ -77,6 +146,7 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
 
   private void work(SimulatedProcess life, Job job) throws Exception {
     jobs++;
+    runsAtEpoch.merge(PREFIX + job.item() + "@" + job.epoch(), 1, Integer::sum);
     long epoch = store.epoch();
     boolean faults = !store.faults.calm;
     if (faults && store.random.nextInt(3) == 0) {
@@ -105,6 +175,8 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
   }
 
   private long write(String key, Claim claim, @Nullable LeaseRef lease) {
+    // A restore makes revisions repeat.
+    losses.remove(store.revision() + 1);
     return store.write(key, ByteString.copyFrom(Kinds.CLAIM.codec().encode(claim)), lease);
   }
 
@@ -123,7 +195,8 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
     for (Fact fact : facts()) {
       if (fact.hasLease() && !store.leases.isHeld(fact.getLease())) {
         Claim idle = new Claim("", claim(fact).epoch(), Claim.State.IDLE);
-        write(fact.getKey().toStringUtf8(), idle, null);
+        String key = fact.getKey().toStringUtf8();
+        losses.put(write(key, idle, null), key);
       }
     }
   }
@@ -177,12 +250,26 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
         || claim(fact).epoch() != request.getEpoch()) {
       throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED);
     }
+    if (request.getRetire()) {
+      checkRetirement(request.getClaim(), request.getEpoch());
+    }
     Claim.State state = request.getRetire() ? Claim.State.RETIRED : Claim.State.IDLE;
     long revision = write(request.getClaim(), new Claim("", request.getEpoch(), state), null);
     return ReleaseClaimResponse.newBuilder()
         .setHeader(store.header(SimulatedStore.LEADER, revision))
         .setRevision(revision)
         .build();
+  }
+
+  /** An item is retired only for a reason of its own. */
+  private void checkRetirement(String key, long epoch) {
+    int runs = runsAtEpoch.getOrDefault(key + "@" + epoch, 0);
+    long lost = losses.values().stream().filter(key::equals).count();
+    if (!done.contains(key.substring(PREFIX.length()))
+        && runs < ATTEMPTS
+        && lost < WorkersBuilder.MAX_OWNERS) {
+      violations.add("workers: " + key + " is given up after " + runs + " runs, " + lost + " lost");
+    }
   }
 
   /** Items that are neither done nor given up with a reason. */

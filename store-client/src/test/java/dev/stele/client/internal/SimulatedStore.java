@@ -14,6 +14,8 @@ import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.HelloRequest;
 import dev.stele.proto.v1.HelloResponse;
+import dev.stele.proto.v1.HistoryRequest;
+import dev.stele.proto.v1.HistoryResponse;
 import dev.stele.proto.v1.LeaseRef;
 import dev.stele.proto.v1.Operation;
 import dev.stele.proto.v1.OperationResult;
@@ -357,6 +359,17 @@ final class SimulatedStore {
     @Override
     public void txn(TxnRequest request, StreamObserver<TxnResponse> observer) {
       write(observer, request.getHeader(), Right.WRITE, () -> SimulatedStore.this.txn(request));
+    }
+
+    @Override
+    public void history(HistoryRequest request, StreamObserver<HistoryResponse> observer) {
+      StatusRuntimeException refusal = refusal(request.getHeader(), Right.READ);
+      if (refusal != null) {
+        observer.onError(refusal);
+        return;
+      }
+      observer.onNext(pool.history(request));
+      observer.onCompleted();
     }
 
     @Override

@@ -4,8 +4,10 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.ClaimHandle;
 import dev.stele.client.Claims;
 import dev.stele.client.Compare;
+import dev.stele.client.FactChange;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
+import dev.stele.client.HistoryOptions;
 import dev.stele.client.controller.Job;
 import dev.stele.client.controller.Term;
 import dev.stele.client.controller.Worker;
@@ -20,6 +22,7 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -29,10 +32,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * An item that this process owns, from its first attempt until the store has recorded its outcome.
  * A failed item is kept during its backoff: if it were released, it would be the first to be handed
- * out again. Thread-safe.
+ * out again. It is given up only on evidence against it: its worker threw, or its owners were lost.
+ * Thread-safe.
  */
 final class PoolItem implements Job {
   private static final Log LOG = Log.of(PoolItem.class);
+
+  /** The author of a change that results from the end of a lease or a drain. */
+  private static final String STORE = "store";
+
+  /** Each owner makes two changes; the rest is room for owners that released the item. */
+  private static final HistoryOptions RECENT =
+      HistoryOptions.defaults().limit(10 * WorkersBuilder.MAX_OWNERS);
 
   private final Setting setting;
   private final Term term;
@@ -52,6 +63,9 @@ final class PoolItem implements Job {
      */
     void park(PoolItem item);
 
+    /** Whether the executor has rejected the item. While it has, no further item is taken. */
+    void rejected(PoolItem item, boolean rejected);
+
     /** This process no longer owns the item. */
     void settled(PoolItem item);
   }
@@ -66,11 +80,39 @@ final class PoolItem implements Job {
   @SuppressWarnings("FutureReturnValueIgnored") // a lost item interrupts its work
   void start() {
     claim.lost().thenRun(() -> stop(true));
-    if (epoch() > WorkersBuilder.MAX_OWNERS) {
-      giveUp(WorkersBuilder.MAX_OWNERS + " owners took it without finishing it");
-    } else {
+    if (epoch() <= WorkersBuilder.MAX_OWNERS) {
       run();
+      return;
     }
+    // The epoch also counts owners that finished or released the item.
+    setting
+        .facts()
+        .history(key(), RECENT)
+        .thenApply(page -> lostOwners(page.changes()))
+        .whenComplete(
+            (lost, failure) -> {
+              if (failure != null) {
+                Throwable cause = ApplicationCode.unwrap(failure);
+                log().log(subject("cannot count the lost owners of") + ", and runs it: " + cause);
+              }
+              if (failure == null && lost >= WorkersBuilder.MAX_OWNERS) {
+                giveUp(lost + " owners took it without finishing it");
+              } else {
+                run();
+              }
+            });
+  }
+
+  /** How often the store has taken the item from an owner since it was added or last retired. */
+  private static long lostOwners(List<FactChange<Claim>> newestFirst) {
+    return newestFirst.stream()
+        .takeWhile(change -> change.fact().isPresent() && !leaves(change, Claim.State.RETIRED))
+        .filter(change -> leaves(change, Claim.State.IDLE) && change.by().equals(STORE))
+        .count();
+  }
+
+  private static boolean leaves(FactChange<Claim> change, Claim.State state) {
+    return change.fact().filter(fact -> fact.body().state() == state).isPresent();
   }
 
   private boolean isWanted() {
@@ -91,8 +133,15 @@ final class PoolItem implements Job {
     }
     Throwable noThread = next.start(setting.threads()::start, this::work);
     if (noThread != null) {
-      failed(noThread);
+      // The worker has not run, so this is no attempt.
+      owner.rejected(this, true);
+      int rejections = setting.steps().failed(startStep(), noThread);
+      backOff(Math.min(Campaign.CAMPAIGN_PAUSE_NANOS, pauseNanos(rejections)));
     }
+  }
+
+  private String startStep() {
+    return "get a thread for item " + item();
   }
 
   private void work() {
@@ -101,6 +150,8 @@ final class PoolItem implements Job {
       end(false);
       return;
     }
+    setting.steps().succeeded(startStep());
+    owner.rejected(this, false);
     Throwable failure = ApplicationCode.run(() -> setting.worker().work(this));
     synchronized (this) {
       task = null;
@@ -124,9 +175,16 @@ final class PoolItem implements Job {
       giveUp(reason);
       return;
     }
-    long pause = KeyQueue.pauseNanos(attempts.getAndIncrement(), setting.time().random());
+    backOff(pauseNanos(attempts.getAndIncrement()));
+  }
+
+  private long pauseNanos(int failures) {
+    return KeyQueue.pauseNanos(failures, setting.time().random());
+  }
+
+  private void backOff(long nanos) {
     backingOff.set(true);
-    setting.time().schedule(isWanted() ? pause : 0, this::endBackoff);
+    setting.time().schedule(isWanted() ? nanos : 0, this::endBackoff);
   }
 
   private void endBackoff() {
@@ -205,6 +263,7 @@ final class PoolItem implements Job {
    */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void end(boolean retire) {
+    setting.steps().forget(startStep());
     AtomicInteger requests = new AtomicInteger();
     setting
         .steps()

@@ -134,6 +134,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     private final CompletableFuture<@Nullable Void> over = new ClientFuture<>();
     private final Set<PoolItem> items = new LinkedHashSet<>();
     private final Set<PoolItem> parked = new HashSet<>();
+    private final Set<PoolItem> rejected = new HashSet<>();
     private boolean asking;
     private boolean exhausted;
     private boolean ending;
@@ -175,7 +176,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     private void fill() {
       synchronized (this) {
         boolean full = items.size() - parked.size() >= setting.concurrency();
-        if (ending || asking || exhausted || full) {
+        if (ending || asking || exhausted || full || !rejected.isEmpty()) {
           return;
         }
         asking = true;
@@ -269,11 +270,23 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     }
 
     @Override
+    public void rejected(PoolItem item, boolean is) {
+      boolean changed;
+      synchronized (this) {
+        changed = is ? rejected.add(item) : rejected.remove(item);
+      }
+      if (changed) {
+        fill();
+      }
+    }
+
+    @Override
     public void settled(PoolItem item) {
       boolean last;
       synchronized (this) {
         items.remove(item);
         parked.remove(item);
+        rejected.remove(item);
         last = ending && items.isEmpty();
       }
       if (last) {

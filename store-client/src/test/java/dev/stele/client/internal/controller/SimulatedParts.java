@@ -93,6 +93,11 @@ public final class SimulatedParts implements Controllers.Parts {
     return new Controllers(client, time, ObservationRegistry.NOOP, this).elector(lease);
   }
 
+  /** The same parts with other threads. */
+  public SimulatedParts on(WorkThreads other) {
+    return new SimulatedParts(client, time, other, leases, bug);
+  }
+
   /** Begins workers of these parts. */
   public WorkersBuilder workers(String pool) {
     return new Controllers(client, time, ObservationRegistry.NOOP, this).workers(pool);

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal;
+
+import static dev.stele.client.controller.WorkersBuilder.MAX_OWNERS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.client.StoreClient;
+import dev.stele.client.controller.Job;
+import dev.stele.client.controller.Problem;
+import dev.stele.client.controller.Workers;
+import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.internal.SimulatedFaults.Right;
+import dev.stele.client.internal.controller.Mutant;
+import dev.stele.client.internal.controller.SimulatedParts;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** On a simulated clock: workers give an item up only for a reason of its own. */
+final class WorkersRecoveryTest {
+  private final Random random = new Random(1);
+  private final SimulatedCluster cluster = new SimulatedCluster(random, new ArrayList<>());
+  private final SimulatedStore store = cluster.store;
+  private final SimulatedProcess life = new SimulatedProcess(cluster.time, random, this::passNanos);
+  private final StoreClient client = cluster.client(life, "p");
+  private final List<String> ran = new ArrayList<>();
+
+  WorkersRecoveryTest() {
+    store.faults.heal();
+    store.pool.add();
+  }
+
+  @AfterEach
+  void close() {
+    life.end();
+    client.close();
+    cluster.close();
+  }
+
+  private void passNanos(long nanos) {
+    for (long left = nanos; left > 0; left -= 20_000_000) {
+      cluster.time.advance(Duration.ofNanos(Math.min(left, 20_000_000)));
+      cluster.nodes.forEach(node -> node.step(0));
+      life.step();
+    }
+  }
+
+  private void passSeconds(int seconds) {
+    passNanos(seconds * 1_000_000_000L);
+  }
+
+  private WorkersBuilder draft() {
+    return new SimulatedParts(client, life, life, life::leases, Mutant.NONE).workers("jobs");
+  }
+
+  private void note(Job job) {
+    ran.add(job.item() + "." + job.attempt());
+  }
+
+  @Test
+  void anExecutorThatRejectsEverythingGetsOneItemWhichIsThenReleased() {
+    store.pool.add();
+    Workers workers =
+        draft()
+            .concurrency(5)
+            .executor(
+                work -> {
+                  throw new RejectedExecutionException("shut down");
+                })
+            .start(this::note);
+    passSeconds(5);
+    assertThat(workers.running()).isEqualTo(1);
+    assertThat(workers.status().problems())
+        .extracting(Problem::step)
+        .containsExactly("get a thread for item 1");
+
+    passSeconds(10);
+    assertThat(store.pool.open()).hasSize(2).allMatch(item -> item.contains("IDLE"));
+    assertThat(workers.status().healthy()).isFalse();
+    draft().start(this::note);
+    passSeconds(2);
+    assertThat(ran).containsExactly("1.1", "2.1");
+  }
+
+  @Test
+  void anExecutorWithLessRoomThanTheConcurrencyRunsEveryItem() {
+    for (int i = 1; i < 12; i++) {
+      store.pool.add();
+    }
+    Queue<Runnable> queue = new ArrayBlockingQueue<>(2);
+    Workers workers = draft().concurrency(5).attempts(1).executor(queue::add).start(this::note);
+    for (int i = 0; i < 30; i++) {
+      passSeconds(1);
+      if (!queue.isEmpty()) {
+        queue.remove().run();
+      }
+    }
+    assertThat(ran).hasSize(12).doesNotHaveDuplicates().allMatch(run -> run.endsWith(".1"));
+    assertThat(workers.status().healthy()).isTrue();
+  }
+
+  @Test
+  void anItemCanBeRevivedAnyNumberOfTimes() {
+    draft().start(this::note);
+    for (int i = 1; i <= MAX_OWNERS + 3; i++) {
+      passSeconds(1);
+      assertThat(ran).hasSize(i);
+      store.pool.revive("1");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 20, 0", "9, 5, 0", "10, 0, 1", "10, 5, 1"})
+  void onlyLostOwnersCountAndOnlyUntilARevival(int lost, int released, int givenUp) {
+    for (int i = 0; i < lost + released; i++) {
+      store.pool.passThrough("1", i < lost);
+    }
+    Workers workers = draft().start(this::note);
+    passSeconds(2);
+    assertThat(workers.status().givenUp()).isEqualTo(givenUp);
+    assertThat(ran).hasSize(1 - givenUp);
+
+    store.pool.revive("1");
+    passSeconds(2);
+    assertThat(ran).hasSize(2 - givenUp);
+  }
+
+  @Test
+  void anItemWhoseHistoryCannotBeReadRuns() {
+    for (int i = 0; i < MAX_OWNERS; i++) {
+      store.pool.passThrough("1", false);
+    }
+    store.faults.revoke("p", Right.READ);
+    draft().start(this::note);
+    passSeconds(2);
+    assertThat(ran).containsExactly("1.1");
+  }
+}
