@@ -70,9 +70,10 @@ public interface ControllerBuilder<T> {
   /**
    * Reports reconciled changes of the controller's own kind under this watcher name, for {@code
    * stele applied} and {@link dev.stele.client.Cluster#awaitApplied}. A revision counts as applied
-   * when it and all earlier changes are reconciled, and as refused when its key is stuck. Only one
-   * process at a time can use a name, so give each process its own. With leader election, wait for
-   * one watcher only.
+   * when it and all earlier changes are reconciled, and as refused when its key is stuck. Give each
+   * controller in each process its own name. Controllers of one client that share a name report
+   * nothing, and list a problem. With leader election, wait for one watcher only. With a {@link
+   * #sweep}, a term reports no revision as applied until a sweep has succeeded.
    *
    * <p>With {@link #shards}, give all processes the same name. Each shard reports as {@code
    * WATCHER/SHARD}, so wait for as many watchers as there are shards.

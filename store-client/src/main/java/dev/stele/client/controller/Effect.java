@@ -19,8 +19,9 @@ public interface Effect {
   void run(String id) throws Exception;
 
   /**
-   * Determines the outcome of an attempt that did not complete, because the process was killed or
-   * {@link #run} threw. If the outcome is unknown, the key waits for {@link Controller#settle}.
+   * Determines the outcome of an attempt that did not complete, because the process was killed,
+   * {@link #run} threw, or another process took over before the success could be recorded. If the
+   * outcome is unknown, the key waits for {@link Controller#settle}.
    */
   default Seen look(String id) throws Exception {
     return Seen.UNKNOWN;

@@ -30,11 +30,14 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,12 +76,18 @@ final class ControllerSimulation implements AutoCloseable {
   private final List<SimulatedWatches> nodes;
   private final List<Instance> processes = new ArrayList<>();
   private final Map<String, Reported> outside = new HashMap<>();
+  private final Set<String> robbed = new HashSet<>();
   private final Set<String> rented = new HashSet<>();
   private final Map<String, String> linked = new HashMap<>();
   private final Map<String, Long> newestTenants = new HashMap<>();
   private final Map<String, Long> highestTokens = new HashMap<>();
+
+  /** The newest revision with which each key was reconciled without a failure. */
+  private final Map<String, Long> reconciled = new HashMap<>();
+
   private final Set<Long> termsSeen = new HashSet<>();
   private int started;
+  private long inspected;
   private boolean calm;
   private boolean hopeless;
   int passes;
@@ -118,6 +127,7 @@ final class ControllerSimulation implements AutoCloseable {
     this.store = cluster.store;
     this.nodes = cluster.nodes;
     store.leases.onRelease = this::checkRelease;
+    store.onApplied = this::checkApplied;
     if (random.nextInt(6) == 0) {
       store.faults.outage();
     }
@@ -225,7 +235,17 @@ final class ControllerSimulation implements AutoCloseable {
     if (!calm && random.nextInt(3) == 0) {
       Misbehavior.fail(random);
     }
-    return calm ? null : Set.of(name(random.nextInt(NAMES)));
+    if (!calm) {
+      return Set.of(name(random.nextInt(NAMES)));
+    }
+    // A new term finds a deleted key in no other way once another writer has taken its last fact.
+    Set<String> orphans = new TreeSet<>(robbed);
+    orphans.removeIf(
+        name ->
+            store.now().containsKey("want/" + name)
+                || !outside.containsKey(name)
+                || outside.get(name).value().isEmpty());
+    return orphans.isEmpty() ? null : orphans;
   }
 
   private @Nullable Next reconcile(Instance process, Pass<String> pass) throws Exception {
@@ -261,7 +281,11 @@ final class ControllerSimulation implements AutoCloseable {
         }
       }
       pass.view().get(FactKey.of(LINK, name)).ifPresent(link -> link(process, pass, link));
-      return switch (calm ? -1 : random.nextInt(20)) {
+      int outcome = calm ? -1 : random.nextInt(20);
+      if (outcome != 0 && pass.view().epoch() == store.epoch()) {
+        reconciled.merge(name, pass.view().revision(), Math::max);
+      }
+      return switch (outcome) {
         case 0 -> null;
         case 1 -> Next.in(Misbehavior.FOREVER);
         case 2 -> Next.in(Duration.ZERO);
@@ -362,6 +386,36 @@ final class ControllerSimulation implements AutoCloseable {
         && process.owns(pass)) {
       violated("K3: " + name + " had a higher token than its owner's " + token);
     }
+  }
+
+  /** What is reported as applied was reconciled: each put, and each delete that left a fact. */
+  private void checkApplied(String watcher, long revision) {
+    for (int i = 0; i < NAMES; i++) {
+      String name = name(i);
+      // Processes with other counts of shards use the same watcher names.
+      boolean reports =
+          !watcher.startsWith("sim/")
+              || IntStream.of(1, 2, 3, shards)
+                  .filter(count -> Integer.parseInt(watcher.substring(4)) < count)
+                  .allMatch(count -> watcher.equals("sim/" + ShardStatus.shardOf(name, count)));
+      long changed = lastChange("want/" + name, revision);
+      dev.stele.proto.v1.Fact have = store.now().get("have/" + name);
+      boolean visible =
+          store.state(revision).containsKey("want/" + name)
+              || (have != null && have.getCreateRevision() < changed);
+      if (reports && visible && reconciled.getOrDefault(name, 0L) < changed) {
+        violated(watcher + " reports " + revision + " without " + name + " at " + changed);
+      }
+    }
+  }
+
+  private long lastChange(String key, long through) {
+    long revision = through;
+    while (revision > 0
+        && Objects.equals(store.state(revision).get(key), store.state(revision - 1).get(key))) {
+      revision--;
+    }
+    return revision;
   }
 
   private void checkRelease(long token) {
@@ -515,6 +569,7 @@ final class ControllerSimulation implements AutoCloseable {
       // Whoever restores the store does the same to what it was told of.
       outside.clear();
       linked.clear();
+      reconciled.clear();
       newestTenants.clear();
       highestTokens.clear();
       processes.forEach(this::forget);
@@ -536,11 +591,24 @@ final class ControllerSimulation implements AutoCloseable {
       long some = Math.min(left, 1 + (long) (most * random.nextDouble()));
       time.advance(Duration.ofNanos(some));
       left -= some;
+      deleteFreshFacts();
       SimulatedWatches node = nodes.get(random.nextInt(nodes.size()));
       node.step(calm ? 0 : random.nextInt(3));
       store.rollouts.step();
       List.copyOf(processes).forEach(process -> process.life.step());
     }
+  }
+
+  /** Another writer deletes an owned fact before any cache has it. */
+  private void deleteFreshFacts() {
+    for (int i = 0; i < NAMES && !calm; i++) {
+      dev.stele.proto.v1.Fact have = store.now().get("have/" + name(i));
+      if (have != null && have.getCreateRevision() > inspected && random.nextInt(3) == 0) {
+        store.write("have/" + name(i), (String) null);
+        robbed.add(name(i));
+      }
+    }
+    inspected = store.revision();
   }
 
   /** K6, K9, K10, K11: without faults all that can be done gets done, and then there is peace. */

@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,6 +57,9 @@ final class SimulatedStore {
 
   /** The last revision that each named watcher has reported as applied. */
   final Map<String, Long> applied = new HashMap<>();
+
+  /** Receives each such report. */
+  ObjLongConsumer<String> onApplied = (watcher, revision) -> {};
 
   private final List<String> violations;
   private List<List<WatchEvent>> events = new ArrayList<>();

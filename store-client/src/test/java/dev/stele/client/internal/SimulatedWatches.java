@@ -105,6 +105,13 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
         .forEach(stream -> stream.onError(Status.UNAVAILABLE.asRuntimeException()));
   }
 
+  private void report(String watcher, long revision) {
+    store.applied.put(watcher, revision);
+    if (epoch == store.epoch()) {
+      store.onApplied.accept(watcher, revision);
+    }
+  }
+
   private void say(Watching watch, WatchResponse.Builder response) {
     watch
         .to()
@@ -218,7 +225,7 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
           cursors.stream()
               .filter(cursor -> is(cursor, responses, request.getReport().getWatchId()))
               .map(cursor -> cursor.watch.create().getWatcher().getName())
-              .forEach(watcher -> store.applied.put(watcher, request.getReport().getRevision()));
+              .forEach(watcher -> report(watcher, request.getReport().getRevision()));
         } else if (request.hasProgress()) {
           long id = request.getProgress().getWatchId();
           cursors.stream()

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * @param facts without a guard
  * @param queues creates the queue of a term
  * @param lastRevision the highest revision in any response to this client
- * @param watcher creates the named watch that reports reconciliation progress; empty without a name
+ * @param watcher the name under which it reports its progress; empty if it has none
  */
 record ControllerContext<T>(
     Spec<T> spec,
@@ -31,7 +31,7 @@ record ControllerContext<T>(
     WorkThreads threads,
     Supplier<KeyQueue<String>> queues,
     LongSupplier lastRevision,
-    Optional<ReconcileReports.Names> watcher,
+    Optional<ReportName> watcher,
     ObservationRegistry observations) {
   /**
    * The application's configuration.

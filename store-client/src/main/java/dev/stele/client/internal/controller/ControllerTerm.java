@@ -21,7 +21,6 @@ import dev.stele.client.internal.controller.KeyStates.Start;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -32,7 +31,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,7 +56,6 @@ final class ControllerTerm<T> {
   private final ControllerContext<T> context;
   private final int shard;
   private final Mandate mandate;
-  private final LongSupplier heard;
   private final KeyQueue<String> queue;
   private final KeyStates states;
   private final BackgroundSteps steps;
@@ -67,12 +64,6 @@ final class ControllerTerm<T> {
   private final long origin;
   private final CompletableFuture<@Nullable Void> over = new ClientFuture<>();
   private final Set<Run> runs = new LinkedHashSet<>();
-
-  /**
-   * Keys whose reconciliation saw a fact before the informer's listener did, with the fact's create
-   * revision. If the fact is deleted quickly, the listener never sees it.
-   */
-  private final Map<String, Long> unheard = new HashMap<>();
 
   /** For queued keys, the trace context of the last traced write that woke them. */
   private final Map<String, String> traces = new HashMap<>();
@@ -114,21 +105,14 @@ final class ControllerTerm<T> {
    * A term that has not begun.
    *
    * @param shard 0 if the controller has no shards
-   * @param heard the highest revision of a fact that the informer's listener has received
    */
   ControllerTerm(
-      ControllerContext<T> context,
-      int shard,
-      Mandate mandate,
-      KeyFeed feed,
-      WorkerSlots slots,
-      LongSupplier heard) {
+      ControllerContext<T> context, int shard, Mandate mandate, KeyFeed feed, WorkerSlots slots) {
     this.shard = shard;
     this.feed = feed;
     this.slots = slots;
     this.context = context;
     this.mandate = mandate;
-    this.heard = heard;
     this.queue = context.queues().get();
     this.states = new KeyStates(context.spec().name(), context.time());
     this.steps = new BackgroundSteps(context.owner(), context.time());
@@ -168,9 +152,7 @@ final class ControllerTerm<T> {
     }
     context.time().schedule(POLL_NANOS, this::pollAll);
     // The reports must exist before the first pass ends.
-    context
-        .watcher()
-        .ifPresent(named -> report(named.of(shard, mandate.token()), context.informer().view()));
+    context.watcher().ifPresent(this::report);
     synchronized (this) {
       open = true;
     }
@@ -184,19 +166,35 @@ final class ControllerTerm<T> {
     return context.spec().shardOf(name) == shard;
   }
 
-  private void report(ReconcileReports.Watches watches, InformerView view) {
+  private void report(ReportName name) {
+    InformerView view = context.informer().view();
     List<String> keys = new ArrayList<>();
     for (Fact<byte[]> fact : view) {
-      if (context.spec().sources().isOwned(fact.key()) && owns(fact.key().name())) {
+      if (context.spec().sources().isOwned(fact.key())) {
         keys.add(fact.key().name());
       }
     }
     ReconcileReports made =
-        new ReconcileReports(watches, context.time(), steps, keys, this::owns, this::wake);
+        new ReconcileReports(
+            name.watches(shard, mandate.token()),
+            name::clash,
+            context.time(),
+            steps,
+            this::owns,
+            this::wake);
+    made.inherit(keys, context.spec().sweep().isEmpty());
     reports = made;
     made.begin(view.revision() + 1);
     if (isEnding()) {
       made.close();
+    }
+  }
+
+  /** Notes the keys of a sweep that began during this term, before they are queued. */
+  void swept(Collection<String> names, boolean complete) {
+    ReconcileReports current = reports;
+    if (current != null) {
+      current.inherit(names, complete);
     }
   }
 
@@ -283,6 +281,8 @@ final class ControllerTerm<T> {
 
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void begin(Run run, Function<Runnable, WorkThreads.Running> threads) {
+    ReconcileReports current = reports;
+    long needs = Math.max(run.start.needs(), current == null ? 0 : current.starts(run.name));
     InformerView view = context.informer().view();
     if (view.epoch() != epoch) {
       leave(run);
@@ -290,11 +290,11 @@ final class ControllerTerm<T> {
     } else if (run.start.readsFirst()) {
       leave(run);
       readRevision(run.name);
-    } else if (view.revision() < run.start.needs()) {
+    } else if (view.revision() < needs) {
       leave(run);
       context
           .informer()
-          .atLeast(run.start.needs())
+          .atLeast(needs)
           .whenComplete((reached, failure) -> again(run.name, failure));
     } else {
       synchronized (this) {
@@ -302,7 +302,7 @@ final class ControllerTerm<T> {
       }
       Throwable noThread = run.task.start(threads, () -> onThread(run, view));
       if (noThread != null) {
-        ended(run, new Result(PassEnd.FAILED, view.revision(), 0, null, noThread));
+        ended(run, view, new Result(PassEnd.FAILED, view.revision(), 0, null, noThread));
       }
     }
   }
@@ -313,7 +313,7 @@ final class ControllerTerm<T> {
       leave(run);
       work();
     } else {
-      ended(run, reconcile(run, view));
+      ended(run, view, reconcile(run, view));
     }
   }
 
@@ -375,16 +375,10 @@ final class ControllerTerm<T> {
       Next stuck = Next.stuck("cannot decode the fact: " + read.failure());
       return new Result(PassEnd.DONE, view.revision(), 0, stuck, null);
     }
-    long created = Objects.requireNonNull(fact).map(Fact::createRevision).orElse(0L);
-    if (created > heard.getAsLong()) {
-      synchronized (this) {
-        unheard.put(run.name, created);
-      }
-    }
     DefaultPass<T> pass =
         new DefaultPass<>(
             key(run.name),
-            fact,
+            Objects.requireNonNull(fact),
             view,
             mandate,
             run.start.attempt(),
@@ -418,7 +412,7 @@ final class ControllerTerm<T> {
     }
   }
 
-  private void ended(Run run, Result result) {
+  private void ended(Run run, InformerView view, Result result) {
     long known = Math.max(result.seen(), context.lastRevision().getAsLong());
     synchronized (this) {
       if (!ending) {
@@ -431,7 +425,8 @@ final class ControllerTerm<T> {
     ReconcileReports current = reports;
     Next next = result.next();
     if (current != null && next != null && result.end() == PassEnd.DONE) {
-      current.reconciled(run.name, result.seen(), next.stuck().orElse(null));
+      boolean exists = view.get(Keys.raw(key(run.name).text())).isPresent();
+      current.reconciled(run.name, result.seen(), exists, next.stuck().orElse(null));
     }
     leave(run);
     if (result.end() == PassEnd.FENCED) {
@@ -546,26 +541,13 @@ final class ControllerTerm<T> {
     context.time().schedule(POLL_NANOS, this::pollAll);
     interruptHung();
     feed.interruptHungSweep();
-    long receivedRevision = heard.getAsLong();
     InformerView view = context.informer().view();
     if (view.epoch() != epoch) {
       endAsRestored();
     }
-    List<String> vanished = new ArrayList<>();
     synchronized (this) {
       states.reached(view.revision());
-      for (Iterator<Map.Entry<String, Long>> all = unheard.entrySet().iterator(); all.hasNext(); ) {
-        Map.Entry<String, Long> seen = all.next();
-        boolean gone = view.get(Keys.raw(key(seen.getKey()).text())).isEmpty();
-        if (gone) {
-          vanished.add(seen.getKey());
-        }
-        if (gone || seen.getValue() <= receivedRevision) {
-          all.remove();
-        }
-      }
     }
-    add(vanished, Lane.CHANGE);
     work();
   }
 
@@ -606,7 +588,6 @@ final class ControllerTerm<T> {
       ending = true;
       queue.clear();
       states.clear();
-      unheard.clear();
       traces.clear();
       left = List.copyOf(runs);
     }
@@ -660,7 +641,7 @@ final class ControllerTerm<T> {
 
   /** The total number of per-key entries. */
   synchronized int remembered() {
-    return states.size() + queue.size() + unheard.size() + traces.size();
+    return states.size() + queue.size() + traces.size();
   }
 
   synchronized List<Trouble> failing() {

@@ -54,6 +54,7 @@ public final class Controllers implements AutoCloseable {
   private final ObservationRegistry observations;
   private final Parts parts;
   private final SharedLeases sharedLeases = new SharedLeases();
+  private final ReportName.Users reportNames = new ReportName.Users();
   private final Set<DefaultOutbox> outboxes = ConcurrentHashMap.newKeySet();
 
   /**
@@ -409,19 +410,6 @@ public final class Controllers implements AutoCloseable {
       return build(Objects.requireNonNull(reconciler, "reconciler"));
     }
 
-    private ReconcileReports.Names reports(String watcherName) {
-      StoreClient client = controllers.client;
-      if (shards == 0) {
-        return (shard, token) -> from -> client.watch(sources.own()).named(watcherName).from(from);
-      }
-      Watches.checkName(watcherName + "/" + (shards - 1));
-      return (shard, token) -> {
-        Watches.Incarnations streams = Watches.Incarnations.ofToken(token);
-        return from ->
-            streams.number(client.watch(sources.own()).named(watcherName + "/" + shard).from(from));
-      };
-    }
-
     private DefaultController.Runs runs(DefaultController<?> controller) {
       StoreClient client = controllers.client;
       Parts parts = controllers.parts;
@@ -445,8 +433,20 @@ public final class Controllers implements AutoCloseable {
         throw new IllegalStateException(
             "a controller that runs everywhere cannot have shards: remove one of the two options");
       }
-      Optional<ReconcileReports.Names> reports = Optional.ofNullable(watcher).map(this::reports);
       StoreClient client = controllers.client;
+      Spec<T> spec =
+          new Spec<>(
+              name,
+              kind,
+              sources,
+              shards,
+              workers,
+              pause,
+              Optional.ofNullable(sweep),
+              Optional.ofNullable(effects));
+      Optional<ReportName> reports =
+          Optional.ofNullable(watcher)
+              .map(it -> new ReportName(client, controllers.reportNames, spec, it));
       if (sources.selects(ControlKind.KIND)) {
         CompletableFuture<?> unused = ControlKind.make(client.facts());
       }
@@ -456,15 +456,7 @@ public final class Controllers implements AutoCloseable {
       DefaultController<T> controller =
           new DefaultController<>(
               new ControllerContext<>(
-                  new Spec<>(
-                      name,
-                      kind,
-                      sources,
-                      shards,
-                      workers,
-                      pause,
-                      Optional.ofNullable(sweep),
-                      Optional.ofNullable(effects)),
+                  spec,
                   reconciler,
                   controllers.parts.informer(informer),
                   facts,
@@ -476,6 +468,7 @@ public final class Controllers implements AutoCloseable {
                   controllers.observations),
               this::runs,
               controllers.closer);
+      reports.ifPresent(it -> controllers.reportNames.add(it, controller));
       controller.begin();
       return controllers.closer.add(controller);
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
-import dev.stele.client.Fact;
 import dev.stele.client.Facts;
 import dev.stele.client.Leases;
 import dev.stele.client.controller.Controller;
@@ -13,10 +12,10 @@ import dev.stele.client.controller.ShardStatus;
 import dev.stele.client.controller.Term;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.UnavailableException;
-import dev.stele.client.informer.Change;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.replica.Informers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,8 +49,6 @@ final class DefaultController<T> extends Component implements Controller {
   /** The term of each shard, until its reconciliations have returned. */
   private final Map<Integer, ControllerTerm<T>> terms = new ConcurrentSkipListMap<>();
 
-  private volatile long heard;
-
   /** What decides when the controller may act. */
   interface Runs extends Activity {
     void begin();
@@ -84,7 +81,7 @@ final class DefaultController<T> extends Component implements Controller {
   }
 
   void begin() {
-    context.informer().listen(this::changed);
+    Informers.includeSkipped(context.informer().listen(feed::changed), feed::missed);
     runs.begin();
     if (context.spec().sources().selects(ControlKind.KIND)) {
       context.time().schedule(CONTROL_KIND_NANOS, this::keepControlKind);
@@ -115,23 +112,13 @@ final class DefaultController<T> extends Component implements Controller {
     return context.informer().status().trouble().isEmpty();
   }
 
-  private void changed(List<Change> changes) {
-    long newest = heard;
-    for (Change change : changes) {
-      newest = Math.max(newest, change.after().map(Fact::modRevision).orElse(0L));
-    }
-    heard = newest;
-    feed.changed(changes);
-  }
-
   ControllerContext<T> context() {
     return context;
   }
 
   /** Begins a term of a shard; 0 if there are no shards. */
   CompletableFuture<?> begin(int shard, Mandate mandate) {
-    ControllerTerm<T> next =
-        new ControllerTerm<>(context, shard, mandate, feed, slots, () -> heard);
+    ControllerTerm<T> next = new ControllerTerm<>(context, shard, mandate, feed, slots);
     terms.put(shard, next);
     return next.begin().whenComplete((done, failure) -> terms.remove(shard, next));
   }

@@ -202,7 +202,7 @@ final class DefaultPass<T> implements Pass<T> {
                 new IllegalStateException(
                     "cannot run an effect for " + key + ": the fact does not exist"));
     FactKey<String> record = log.key(key.name(), action);
-    Optional<Entry> last = lastTry(record, action, effect);
+    Optional<Entry> last = lastTry(log, record, action, effect);
     Optional<Entry> same = last.filter(entry -> entry.revision() == wanted.modRevision());
     if (same.filter(entry -> entry.state() == State.DONE).isPresent()) {
       return;
@@ -212,12 +212,14 @@ final class DefaultPass<T> implements Pass<T> {
     // Once the fact is deleted, only the record can tell that the effect needs no settling.
     put(record, (effect instanceof RepeatableEffect ? open.as(State.NOT_DONE) : open).body());
     effect.run(open.id());
+    log.finished(open);
     put(record, open.as(State.DONE).body());
+    log.recorded(open);
   }
 
   /** The record of the last attempt, for any revision. */
-  private Optional<Entry> lastTry(FactKey<String> record, String action, Effect effect)
-      throws Exception {
+  private Optional<Entry> lastTry(
+      EffectLog log, FactKey<String> record, String action, Effect effect) throws Exception {
     byte[] body = standing(record).body;
     if (body == null) {
       return Optional.empty();
@@ -226,13 +228,14 @@ final class DefaultPass<T> implements Pass<T> {
     if (entry.state() != State.OPEN) {
       return Optional.of(entry);
     }
-    Seen seen = effect.look(entry.id());
+    Seen seen = log.isFinished(entry) ? Seen.DONE : effect.look(entry.id());
     if (seen == Seen.UNKNOWN) {
       throw new ParkedException(action, entry.id());
     }
     Entry known = entry.as(seen == Seen.DONE ? State.DONE : State.NOT_DONE);
     if (seen == Seen.DONE) {
       put(record, known.body());
+      log.recorded(entry);
     }
     return Optional.of(known);
   }
@@ -244,7 +247,7 @@ final class DefaultPass<T> implements Pass<T> {
     }
     for (Fact<String> record : effects.get().of(key.name(), view)) {
       Entry entry = Entry.parse(record.body());
-      if (entry.state() == State.OPEN) {
+      if (entry.state() == State.OPEN && !effects.get().isFinished(entry)) {
         String name = record.key().name();
         throw new ParkedException(name.substring(name.lastIndexOf('/') + 1), entry.id());
       }

@@ -5,12 +5,15 @@ import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
+import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.Effect.Seen;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.call.ClientFuture;
 import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
@@ -27,7 +30,13 @@ final class EffectLog {
       Pattern.compile(
           "\\{\"state\":\"(OPEN|DONE|NOT_DONE)\",\"revision\":(\\d{1,19}),\"id\":\"([^\"]*)\"\\}");
 
+  /** Each worker leaves at most one effect unrecorded when the store becomes unavailable. */
+  static final int MAX_UNRECORDED = 10 * ControllerBuilder.MAX_WORKERS;
+
   private final String prefix;
+
+  /** The ids of effects that returned in this process, and whose records may still be OPEN. */
+  private final Set<String> unrecorded = new LinkedHashSet<>();
 
   EffectLog(String controller) {
     this.prefix = "effects/" + controller + "/";
@@ -77,6 +86,22 @@ final class EffectLog {
     String body() {
       return "{\"state\":\"" + state + "\",\"revision\":" + revision + ",\"id\":\"" + id + "\"}";
     }
+  }
+
+  /** The effect has returned. That is remembered across terms, until it is {@link #recorded}. */
+  synchronized void finished(Entry entry) {
+    unrecorded.add(entry.id());
+    if (unrecorded.size() > MAX_UNRECORDED) {
+      unrecorded.remove(unrecorded.iterator().next());
+    }
+  }
+
+  synchronized boolean isFinished(Entry entry) {
+    return unrecorded.contains(entry.id());
+  }
+
+  synchronized void recorded(Entry entry) {
+    unrecorded.remove(entry.id());
   }
 
   /** The prefix of this log's records within {@link ControlKind}. */

@@ -6,6 +6,7 @@ import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.WorkQueue.Lane;
 import dev.stele.client.informer.Change;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.controller.KeySources.Names;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -19,6 +20,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +35,7 @@ final class KeyFeed {
   /** Terms of shards that open within this time share one scan of the cache. */
   private static final long GATHER_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-  /** Unreadable facts requeue all keys at most this often. */
+  /** Missed changes requeue all keys at most this often. */
   private static final long RESCAN_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   private final ControllerContext<?> context;
@@ -80,11 +82,17 @@ final class KeyFeed {
     BackgroundSteps steps = new BackgroundSteps(context.owner(), context.time());
     return new Functions(
         steps,
-        new WakeFunctions(context, steps, this::unreadable),
-        context
-            .spec()
-            .sweep()
-            .map(it -> new Sweeper(context, it, steps, all -> route(terms, all, Lane.BULK, ""))));
+        new WakeFunctions(context, steps, this::unmapped),
+        context.spec().sweep().map(it -> new Sweeper(context, it, steps, this::sweepReceiver)));
+  }
+
+  /** A term that opens during a sweep gets another, which has all that the last owner left. */
+  private Consumer<Names> sweepReceiver() {
+    List<ControllerTerm<?>> open = List.copyOf(terms.values());
+    return names -> {
+      open.forEach(term -> term.swept(names.valid(), names.failure() == null));
+      route(terms, names.valid(), Lane.BULK, "");
+    };
   }
 
   void remove(int shard, ControllerTerm<?> term) {
@@ -132,9 +140,16 @@ final class KeyFeed {
     now.sweeper().ifPresent(Sweeper::sweep);
   }
 
-  /** Any key might depend on a fact that cannot be decoded. A scan queues them all anyway. */
-  private synchronized void unreadable(BiConsumer<Set<String>, String> receiver) {
-    if (receiver == onChange && !rescanDue) {
+  /** A scan queues all keys anyway. */
+  private void unmapped(BiConsumer<Set<String>, String> receiver) {
+    if (receiver == onChange) {
+      missed();
+    }
+  }
+
+  /** A change is unknown or cannot be mapped, so any key might depend on it. */
+  synchronized void missed() {
+    if (!rescanDue && functions != null) {
       rescanDue = true;
       context
           .time()

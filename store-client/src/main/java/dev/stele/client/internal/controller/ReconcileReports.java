@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
-import dev.stele.client.Fact;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchBuilder;
@@ -12,15 +11,19 @@ import dev.stele.client.WatchProgress;
 import dev.stele.client.WatchState;
 import dev.stele.client.WatchStatus;
 import dev.stele.client.error.SteleException;
-import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
+import dev.stele.client.internal.controller.Unreconciled.Refusal;
+import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
-import java.util.Map;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,79 +36,90 @@ final class ReconcileReports implements WatchListener {
   private static final long FIRST_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long LAST_RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final String STEP = "report what it has reconciled";
+  private static final String NAME_STEP = "report under its watcher name";
 
   private final Watches watches;
   private final Scheduler time;
   private final BackgroundSteps steps;
-  private final Predicate<String> owns;
+  private final Supplier<Optional<String>> clash;
   private final ObjLongConsumer<String> wake;
-  private final Map<String, OpenKey> open = new HashMap<>();
-
-  /** Keys that were reconciled with a state that the watch has not reached yet. */
-  private final Map<String, Long> ahead = new HashMap<>();
-
+  private final Unreconciled keys;
   private @Nullable Watch watch;
   private boolean due;
   private boolean closed;
+  private boolean inheritedAll;
   private long applied;
+
+  /** The last refusal of the current watch. */
   private @Nullable Refusal refusal;
+
+  /** The revisions that the current watch has refused, and not applied since. */
+  private final NavigableSet<Long> refused = new TreeSet<>();
 
   /** Makes a named watch of the controller's facts from a revision on. */
   interface Watches {
     WatchBuilder from(long revision);
   }
 
-  /** Names the watches of a term. */
-  interface Names {
-    Watches of(int shard, long token);
-  }
-
-  /** A key with changes that are not reconciled. */
-  private static final class OpenKey {
-    private final long first;
-    private long last;
-    private boolean deleted;
-    private @Nullable String stuck;
-
-    OpenKey(long first) {
-      this.first = first;
-      this.last = first;
-    }
-  }
-
-  private record Refusal(long revision, String reason) {}
-
   /**
    * Creates the reporter without starting it.
    *
-   * @param keys the initial keys of the term
+   * @param clash why nothing may be reported at the moment
    * @param owns whether a key belongs to the term's shard
    * @param wake queues a key for reconciliation at a revision or a later one
    */
   ReconcileReports(
       Watches watches,
+      Supplier<Optional<String>> clash,
       Scheduler time,
       BackgroundSteps steps,
-      Collection<String> keys,
       Predicate<String> owns,
       ObjLongConsumer<String> wake) {
-    this.owns = owns;
+    this.keys = new Unreconciled(owns);
+    this.clash = clash;
     this.watches = watches;
     this.time = time;
     this.steps = steps;
     this.wake = wake;
-    keys.forEach(name -> open.put(name, new OpenKey(1)));
+  }
+
+  /**
+   * Adds keys that may have changed before the term. No revision is applied until all of them are
+   * known and reconciled.
+   *
+   * @param last whether there are no others
+   */
+  void inherit(Collection<String> names, boolean last) {
+    synchronized (this) {
+      if (inheritedAll) {
+        return;
+      }
+      names.forEach(keys::inherit);
+      inheritedAll = last;
+    }
+    reportSoon();
   }
 
   /** Follows what changes from this revision on. */
   void begin(long revision) {
-    synchronized (this) {
-      if (closed) {
-        return;
-      }
-      watch = null;
+    if (isClosed()) {
+      return;
     }
     onStart(watches.from(revision).restartWhenCompacted().start(this));
+  }
+
+  /** Replaces a watch, unless that has been done. The store then forgets what it has reported. */
+  private void restart(@Nullable Watch old) {
+    long from;
+    synchronized (this) {
+      if (old == null || old != watch) {
+        return;
+      }
+      from = position() + 1;
+      watch = null;
+    }
+    old.close();
+    begin(from);
   }
 
   @Override
@@ -120,6 +134,7 @@ final class ReconcileReports implements WatchListener {
       // A new watch has reported nothing.
       applied = 0;
       refusal = null;
+      refused.clear();
     }
     if (over) {
       begun.close();
@@ -129,22 +144,31 @@ final class ReconcileReports implements WatchListener {
 
   @Override
   public void onBatch(WatchBatch batch) {
-    for (WatchEvent event : batch.events()) {
-      changed(event.key().name(), batch.revision(), event.type() == WatchEvent.Type.DELETE);
+    boolean repaired = false;
+    synchronized (this) {
+      for (WatchEvent event : batch.events()) {
+        // After a compaction, the cache may never learn of a key that was created and deleted.
+        boolean deleted = event.type() == WatchEvent.Type.DELETE;
+        repaired |= keys.changed(event.key().name(), batch.revision(), batch.revision(), deleted);
+      }
+    }
+    if (repaired) {
+      // The writer may be about to ask for this revision.
+      time.schedule(0, this::report);
     }
     reportSoon();
   }
 
-  /** After a compaction. Only what changed since the watch's position is reconciled again. */
   @Override
   public void onInitial(WatchInitial page) {
-    long position = position();
-    for (Fact<byte[]> fact : page.facts()) {
-      if (fact.modRevision() > position) {
-        changed(fact.key().name(), fact.modRevision(), false);
-      }
+    synchronized (this) {
+      keys.relisted(page, position());
     }
     reportSoon();
+  }
+
+  private synchronized @Nullable Watch watch() {
+    return watch;
   }
 
   private synchronized long position() {
@@ -161,10 +185,10 @@ final class ReconcileReports implements WatchListener {
     if (status.state() == WatchState.LIVE) {
       steps.succeeded(STEP);
     } else if (status.state() == WatchState.FAILED && !isClosed()) {
-      long from = position() + 1;
+      Watch failed = watch();
       int failures = status.cause().map(cause -> steps.failed(STEP, cause)).orElse(1);
       time.schedule(
-          steps.backoffNanos(failures, FIRST_RETRY_NANOS, LAST_RETRY_NANOS), () -> begin(from));
+          steps.backoffNanos(failures, FIRST_RETRY_NANOS, LAST_RETRY_NANOS), () -> restart(failed));
     }
   }
 
@@ -177,35 +201,22 @@ final class ReconcileReports implements WatchListener {
     return closed;
   }
 
-  private synchronized void changed(String name, long revision, boolean deleted) {
-    if (owns.test(name) && ahead.getOrDefault(name, 0L) < revision) {
-      OpenKey key = open.computeIfAbsent(name, first -> new OpenKey(revision));
-      key.last = Math.max(key.last, revision);
-      key.deleted = deleted;
-    }
+  /** See {@link Unreconciled#starts}. */
+  synchronized long starts(String name) {
+    return keys.starts(name);
   }
 
   /**
    * Records a successful reconciliation.
    *
    * @param revision of the state that it saw
+   * @param exists whether that state has the key's fact
    * @param stuck why the key cannot progress until something changes; null if it is fully
    *     reconciled
    */
-  void reconciled(String name, long revision, @Nullable String stuck) {
+  void reconciled(String name, long revision, boolean exists, @Nullable String stuck) {
     synchronized (this) {
-      if (stuck != null) {
-        open.computeIfAbsent(name, first -> new OpenKey(revision)).stuck =
-            ApplicationCode.text(name + ": " + ApplicationCode.text(stuck));
-      } else {
-        ahead.put(name, revision);
-        open.computeIfPresent(
-            name,
-            (same, key) -> {
-              key.stuck = null;
-              return key.last <= revision ? null : key;
-            });
-      }
+      keys.reconciled(name, revision, exists, stuck);
     }
     reportSoon();
   }
@@ -221,66 +232,48 @@ final class ReconcileReports implements WatchListener {
   }
 
   private void report() {
-    Watch now;
-    long position;
-    long done;
-    Refusal refused;
-    boolean behind;
-    Map<String, Long> deleted = new HashMap<>();
+    Optional<String> silenced = clash.get();
+    silenced.ifPresentOrElse(why -> steps.failed(NAME_STEP, why), () -> steps.forget(NAME_STEP));
+    List<Runnable> calls = new ArrayList<>();
     synchronized (this) {
       due = false;
-      now = watch;
-      position = position();
+      Watch now = watch;
+      long position = position();
       if (closed || now == null || position == 0) {
         return;
       }
-      done = position;
-      ahead.values().removeIf(seen -> seen <= position);
-      for (Map.Entry<String, OpenKey> entry : open.entrySet()) {
-        OpenKey key = entry.getValue();
-        done = Math.min(done, key.first - 1);
-        if (key.deleted) {
-          key.deleted = false;
-          deleted.put(entry.getKey(), key.last);
-        }
-      }
-      done = done > applied ? done : 0;
-      applied = Math.max(applied, done);
-      refused = earliestRefusal();
-      behind = refused != null && refused.revision() > position;
-      boolean isNew = refused != null && !behind && !refused.equals(refusal);
-      refusal = behind ? null : refused;
-      refused = isNew ? refused : null;
-    }
-    // The cache never shows a key that was created and deleted between two of its states.
-    deleted.forEach(wake::accept);
-    if (done > 0) {
-      now.applied(done);
-    }
-    if (refused != null) {
-      now.refused(refused.revision(), refused.reason());
-    }
-    if (behind && awaitsProgress(position)) {
-      now.requestProgress();
-    }
-  }
-
-  /** Call with the lock held. A revision that was reported as applied can no longer be refused. */
-  private @Nullable Refusal earliestRefusal() {
-    OpenKey earliest = null;
-    for (OpenKey key : open.values()) {
-      if (key.stuck != null && (earliest == null || key.first < earliest.first)) {
-        earliest = key;
+      keys.takeWakes().forEach((name, last) -> calls.add(() -> wake.accept(name, last)));
+      long done = keys.reached(position);
+      if (silenced.isEmpty()) {
+        plan(now, position, inheritedAll ? done : 0, calls);
       }
     }
-    return earliest == null
-        ? null
-        : new Refusal(Math.max(earliest.first, applied + 1), String.valueOf(earliest.stuck));
+    calls.forEach(Runnable::run);
   }
 
-  /** Whether a stuck key saw a revision that the watch has not reached. */
-  private synchronized boolean awaitsProgress(long position) {
-    return open.values().stream().anyMatch(key -> key.stuck != null && key.first > position);
+  /** Call with the lock held. Adds the calls that bring the store up to date. */
+  private void plan(Watch now, long position, long done, List<Runnable> calls) {
+    long through = Math.max(applied, done);
+    Refusal next = keys.earliestRefusal(through).orElse(null);
+    refused.headSet(through, true).clear();
+    if (!refused.isEmpty() && (next == null || next.revision() > refused.first())) {
+      // The store keeps a refusal until its revision is applied, and it fails all later ones.
+      calls.add(() -> restart(now));
+      return;
+    }
+    if (done > applied) {
+      applied = done;
+      calls.add(() -> now.applied(done));
+    }
+    if (next != null && next.revision() > position) {
+      if (keys.isStuckAfter(position)) {
+        calls.add(now::requestProgress);
+      }
+    } else if (next != null && !next.equals(refusal)) {
+      refusal = next;
+      refused.add(next.revision());
+      calls.add(() -> now.refused(next.revision(), next.reason()));
+    }
   }
 
   void close() {

@@ -8,6 +8,7 @@ import dev.stele.client.internal.controller.KeySources.Names;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the sweep of a controller while it has an open term, one call at a time. Thread-safe. */
@@ -19,7 +20,10 @@ final class Sweeper {
   private final ControllerContext<?> context;
   private final Sweep sweep;
   private final BackgroundSteps steps;
-  private final Consumer<Set<String>> found;
+
+  /** Asked when a sweep begins: what receives its result. */
+  private final Supplier<Consumer<Names>> receivers;
+
   private @Nullable Task running;
   private @Nullable Task latest;
   private boolean repeats;
@@ -29,11 +33,11 @@ final class Sweeper {
       ControllerContext<?> context,
       Sweep sweep,
       BackgroundSteps steps,
-      Consumer<Set<String>> found) {
+      Supplier<Consumer<Names>> receivers) {
     this.context = context;
     this.sweep = sweep;
     this.steps = steps;
-    this.found = found;
+    this.receivers = receivers;
   }
 
   /** Sweeps now, or as soon as the running sweep has returned. */
@@ -55,22 +59,23 @@ final class Sweeper {
       running = task;
       latest = task;
     }
-    Throwable noThread = task.start(context.threads()::start, () -> onThread(task));
+    Consumer<Names> found = receivers.get();
+    Throwable noThread = task.start(context.threads()::start, () -> onThread(task, found));
     if (noThread != null) {
-      ended(task, new Names(Set.of(), noThread));
+      ended(task, found, new Names(Set.of(), noThread));
     }
   }
 
-  private void onThread(Task task) {
+  private void onThread(Task task, Consumer<Names> found) {
     synchronized (this) {
       if (closed) {
         return;
       }
     }
-    ended(task, context.spec().sources().ours(sweep.names()::get));
+    ended(task, found, context.spec().sources().ours(sweep.names()::get));
   }
 
-  private void ended(Task task, Names names) {
+  private void ended(Task task, Consumer<Names> found, Names names) {
     boolean again;
     synchronized (this) {
       running = null;
@@ -79,7 +84,7 @@ final class Sweeper {
         return;
       }
     }
-    found.accept(names.valid());
+    found.accept(names);
     long everyNanos = ApplicationCode.nanos(sweep.every());
     long delayNanos = everyNanos - task.ageNanos(context.time().nanoTime());
     if (names.failure() == null) {

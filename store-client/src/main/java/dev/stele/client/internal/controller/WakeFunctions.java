@@ -32,11 +32,14 @@ final class WakeFunctions {
   /** The most threads that may be blocked in such calls. */
   static final int MAX_THREADS = 100;
 
+  /** The most earlier versions of one fact that wait to be mapped. */
+  static final int MAX_VERSIONS = 64;
+
   private static final String START = "start a thread for its wakes functions";
 
   private final ControllerContext<?> context;
   private final BackgroundSteps steps;
-  private final Consumer<BiConsumer<Set<String>, String>> onUnreadable;
+  private final Consumer<BiConsumer<Set<String>, String>> onUnmapped;
 
   /** At most one entry for each fact and receiver. */
   private final Map<Request, Waiting> waiting = new LinkedHashMap<>();
@@ -49,8 +52,33 @@ final class WakeFunctions {
   /** A scan may have an older state of a fact than a change has, so they are never merged. */
   private record Request(String fact, BiConsumer<Set<String>, String> wake) {}
 
-  /** A change, and what receives the keys that it wakes and its trace context. */
-  private record Waiting(Change change, BiConsumer<Set<String>, String> wake) {}
+  /** The changes of one fact, and what receives the keys that they wake. */
+  private static final class Waiting {
+    private final BiConsumer<Set<String>, String> wake;
+
+    /** A reconciliation may have seen any of them. */
+    private final Set<Fact<byte[]>> earlier = new LinkedHashSet<>();
+
+    private Change latest;
+    private boolean dropped;
+
+    Waiting(Change change, BiConsumer<Set<String>, String> wake) {
+      this.latest = change;
+      this.wake = wake;
+    }
+
+    void add(Change change) {
+      for (Optional<Fact<byte[]>> version : List.of(latest.after(), change.before())) {
+        if (version.isPresent() && !version.equals(change.after())) {
+          dropped |= earlier.size() == MAX_VERSIONS;
+          if (!dropped) {
+            earlier.add(version.get());
+          }
+        }
+      }
+      latest = change;
+    }
+  }
 
   /** A thread that takes changes for as long as it is the current one. */
   private static final class Caller {
@@ -64,12 +92,12 @@ final class WakeFunctions {
     }
   }
 
-  /** {@code onUnreadable} gets the receiver of each change that cannot be decoded. */
+  /** {@code onUnmapped} gets the receiver of each change that cannot be decoded, or was dropped. */
   WakeFunctions(
       ControllerContext<?> context,
       BackgroundSteps steps,
-      Consumer<BiConsumer<Set<String>, String>> onUnreadable) {
-    this.onUnreadable = onUnreadable;
+      Consumer<BiConsumer<Set<String>, String>> onUnmapped) {
+    this.onUnmapped = onUnmapped;
     this.context = context;
     this.steps = steps;
   }
@@ -83,20 +111,13 @@ final class WakeFunctions {
     }
     synchronized (this) {
       for (Change change : mapped) {
-        waiting.compute(
-            new Request(change.key().text(), wake),
-            (key, earlier) -> merged(earlier, change, wake));
+        waiting
+            .computeIfAbsent(
+                new Request(change.key().text(), wake), key -> new Waiting(change, wake))
+            .add(change);
       }
     }
     start();
-  }
-
-  private static @Nullable Waiting merged(
-      @Nullable Waiting earlier, Change change, BiConsumer<Set<String>, String> wake) {
-    Optional<Fact<byte[]>> before = earlier == null ? change.before() : earlier.change().before();
-    return before.isEmpty() && change.after().isEmpty()
-        ? null
-        : new Waiting(new Change(change.key(), before, change.after(), change.traceparent()), wake);
   }
 
   private void start() {
@@ -125,22 +146,29 @@ final class WakeFunctions {
 
   private void callAll(Caller caller) {
     for (Waiting next = take(caller); next != null; next = take(caller)) {
-      Change change = next.change();
-      Names before = context.spec().sources().mapped(change.before());
+      Change change = next.latest;
+      List<Names> found = new ArrayList<>();
+      next.earlier.forEach(fact -> found.add(context.spec().sources().mapped(Optional.of(fact))));
       Names after = context.spec().sources().mapped(change.after());
+      found.add(after);
+      Set<String> names = new LinkedHashSet<>();
+      Throwable failure = null;
+      boolean unmapped = next.dropped;
+      for (Names some : found) {
+        names.addAll(some.valid());
+        failure = some.failure() == null ? failure : some.failure();
+        unmapped |= some.failure() instanceof UnreadableException;
+      }
       String step = step(change.key().text());
-      Throwable failure = after.failure() == null ? before.failure() : after.failure();
       if (failure != null) {
         steps.failed(step, failure);
       }
       if (after.failure() == null) {
         steps.forget(step);
       }
-      Set<String> names = new LinkedHashSet<>(before.valid());
-      names.addAll(after.valid());
-      next.wake().accept(names, change.traceparent());
-      if (failure instanceof UnreadableException) {
-        onUnreadable.accept(next.wake());
+      next.wake.accept(names, change.traceparent());
+      if (unmapped) {
+        onUnmapped.accept(next.wake);
       }
     }
   }
@@ -158,7 +186,7 @@ final class WakeFunctions {
     Waiting next = first.next();
     first.remove();
     caller.tookNanos = context.time().nanoTime();
-    caller.fact = next.change().key().text();
+    caller.fact = next.latest.key().text();
     return next;
   }
 

@@ -112,13 +112,14 @@ final class DefaultInformer implements Informer {
   @Override
   public void close() {
     informers.closed(this);
+    listeners.forEach(Listening::stopCollecting);
     listeners.clear();
     attachment.close();
     endWaits();
   }
 
   /** A listener, and the facts that it knows of. */
-  private final class Listening implements Subscription {
+  final class Listening implements Subscription {
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
@@ -129,10 +130,31 @@ final class DefaultInformer implements Informer {
     private long deliveredRevision;
     private final AtomicBoolean retrying = new AtomicBoolean();
     private volatile boolean closed;
+    private volatile @Nullable SkippedFacts skipped;
 
     Listening(Consumer<? super List<Change>> listener) {
       this.listener = listener;
       this.calls = new SerialExecutor(replica.executor(), bug -> steps.failed(step, bug));
+    }
+
+    void includeSkipped(Runnable onGap) {
+      SkippedFacts made = new SkippedFacts(onGap);
+      skipped = made;
+      replica.skipped().add(made);
+    }
+
+    private void stopCollecting() {
+      Optional.ofNullable(skipped).ifPresent(replica.skipped()::remove);
+    }
+
+    private List<Change> withSkipped(List<Change> difference, DefaultInformerView now) {
+      SkippedFacts collected = skipped;
+      if (collected == null) {
+        return difference;
+      }
+      List<Change> all = collected.take(now.facts(), now.revision());
+      all.addAll(difference);
+      return all;
     }
 
     void post() {
@@ -145,12 +167,13 @@ final class DefaultInformer implements Informer {
       if (closed || now == null || before == now.facts()) {
         return;
       }
-      List<Change> changes =
+      List<Change> difference =
           before == null
               ? FactTable.EMPTY.changesTo(now.facts())
               : replica
                   .traces()
                   .attach(before.changesTo(now.facts()), deliveredRevision, now.revision());
+      List<Change> changes = withSkipped(difference, now);
       Throwable failure =
           before != null && changes.isEmpty()
               ? null
@@ -176,6 +199,7 @@ final class DefaultInformer implements Informer {
     public void close() {
       closed = true;
       listeners.remove(this);
+      stopCollecting();
       steps.forget(step);
     }
   }

@@ -9,6 +9,7 @@ import dev.stele.client.replica.ReplicaStatus;
 import dev.stele.client.replica.ReplicaView;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +40,11 @@ final class DefaultReplica implements Replica {
 
   TracedWrites traces() {
     return sync.traces;
+  }
+
+  /** What is added here learns of each version that the watch replaces. */
+  Set<SkippedFacts> skipped() {
+    return sync.skipped;
   }
 
   /** Where its listeners run. */

@@ -48,6 +48,14 @@ public final class Informers implements AutoCloseable {
     return new DefaultInformerBuilder(this);
   }
 
+  /**
+   * Makes a listener also receive each version of a fact that came and went between its calls, as
+   * the {@code before} of a change. If some are unknown, {@code onGap} runs.
+   */
+  public static void includeSkipped(Informer.Subscription listener, Runnable onGap) {
+    ((DefaultInformer.Listening) listener).includeSkipped(onGap);
+  }
+
   void closed(DefaultInformer informer) {
     open.remove(informer);
   }

@@ -24,6 +24,8 @@ import dev.stele.snapshot.SnapshotHeader;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -66,6 +68,7 @@ final class ReplicaSync {
   private static final int MAX_DOUBLINGS = 9;
 
   final TracedWrites traces = new TracedWrites();
+  final Set<SkippedFacts> skipped = ConcurrentHashMap.newKeySet();
 
   private final ReplicaContext context;
   private final Watches watches;
@@ -402,6 +405,10 @@ final class ReplicaSync {
       if (page.last()) {
         facts = first.table();
         first = new FactTable.Loader();
+        DefaultReplicaView served = context.publisher().served();
+        if (served != null) {
+          sync.skipped.forEach(one -> one.relisted(served.facts(), facts, page.revision()));
+        }
         show(context.listed(page.revision(), facts, firstNanos));
       }
     }
@@ -422,6 +429,7 @@ final class ReplicaSync {
                           event.previous()))
               .toList();
       if (!events.isEmpty()) {
+        sync.skipped.forEach(one -> one.applying(facts, events));
         facts = facts.with(events);
         context.limit().check(facts.bytes());
       }

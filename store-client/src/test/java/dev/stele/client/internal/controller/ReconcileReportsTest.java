@@ -57,11 +57,12 @@ final class ReconcileReportsTest {
     ReconcileReports reports =
         new ReconcileReports(
             from -> builder,
+            Optional::empty,
             time,
             new BackgroundSteps("controller test", time),
-            List.of(keys),
             name -> true,
             (name, revision) -> woken.add(name + "@" + revision));
+    reports.inherit(List.of(keys), true);
     reports.begin(11);
     position = 10;
     return reports;
@@ -91,9 +92,9 @@ final class ReconcileReportsTest {
   @Test
   void nothingIsReportedUntilAllKeysWereReconciled() {
     ReconcileReports reports = begun("a", "b");
-    reports.reconciled("a", 10, null);
+    reports.reconciled("a", 10, true, null);
     assertThat(reported()).isEmpty();
-    reports.reconciled("b", 10, null);
+    reports.reconciled("b", 10, true, null);
     assertThat(reported()).containsExactly("applied [10]");
   }
 
@@ -103,11 +104,11 @@ final class ReconcileReportsTest {
     change(reports, 11, "a");
     change(reports, 12, "b");
     change(reports, 13, "a");
-    reports.reconciled("b", 12, null);
+    reports.reconciled("b", 12, true, null);
     assertThat(reported()).containsExactly("applied [10]");
-    reports.reconciled("a", 12, null);
-    assertThat(reported()).as("the change at 13 was not seen").isEmpty();
-    reports.reconciled("a", 13, null);
+    reports.reconciled("a", 12, true, null);
+    assertThat(reported()).as("the change at 13 was not seen").containsExactly("applied [12]");
+    reports.reconciled("a", 13, true, null);
     assertThat(reported()).containsExactly("applied [13]");
     position = 20;
     reports.onProgress(new WatchProgress(20, true, "n1"));
@@ -119,7 +120,7 @@ final class ReconcileReportsTest {
     ReconcileReports reports = begun();
     change(reports, 11, "a");
     change(reports, 12, "b");
-    reports.reconciled("b", 12, null);
+    reports.reconciled("b", 12, true, null);
     assertThat(reported()).containsExactly("applied [10]");
     assertThat(woken).containsExactly("a@11");
   }
@@ -127,7 +128,7 @@ final class ReconcileReportsTest {
   @Test
   void aKeyThatGetsStuckAheadOfTheWatchIsRefusedOnceTheWatchIsThere() {
     ReconcileReports reports = begun();
-    reports.reconciled("a", 14, "no machine");
+    reports.reconciled("a", 14, true, "no machine");
     assertThat(reported()).containsExactly("applied [10]", "requestProgress");
     position = 14;
     reports.onProgress(new WatchProgress(14, true, "n1"));
@@ -138,7 +139,7 @@ final class ReconcileReportsTest {
   void aKeyThatGetsStuckAtAnAppliedRevisionRefusesTheNextOne() {
     ReconcileReports reports = begun();
     assertThat(reported()).containsExactly("applied [10]");
-    reports.reconciled("a", 10, "no machine");
+    reports.reconciled("a", 10, true, "no machine");
     assertThat(reported()).isEmpty();
     position = 11;
     reports.onProgress(new WatchProgress(11, true, "n1"));
@@ -158,21 +159,54 @@ final class ReconcileReportsTest {
   @Test
   void reconciliationMayBeAheadOfTheWatch() {
     ReconcileReports reports = begun();
-    reports.reconciled("a", 11, null);
+    reports.reconciled("a", 11, true, null);
     change(reports, 11, "a");
     assertThat(reported()).containsExactly("applied [11]");
+  }
+
+  @Test
+  void aChangeOfAStuckKeyWithdrawsTheRefusalWithANewWatch() {
+    ReconcileReports reports = begun();
+    change(reports, 11, "a");
+    reports.reconciled("a", 11, true, "no machine");
+    assertThat(reported()).containsExactly("applied [10]", "refused [11, a: no machine]");
+    change(reports, 12, "a");
+    assertThat(reported()).containsExactly("close", "applied [10]");
+    reports.reconciled("a", 11, true, "no machine");
+    assertThat(reported()).as("that reconciliation did not see the change").isEmpty();
+    reports.reconciled("a", 12, true, "still none");
+    assertThat(reported()).containsExactly("refused [11, a: still none]");
+  }
+
+  @Test
+  void aChangeThatTheWatchDeliversAfterItsKeyGotStuckIsNotApplied() {
+    ReconcileReports reports = begun();
+    reports.reconciled("a", 14, true, "no machine");
+    change(reports, 12, "a");
+    position = 14;
+    assertThat(reported()).containsExactly("applied [11]", "refused [12, a: no machine]");
+  }
+
+  @Test
+  void aRelistHidesEarlierChangesOfAChangedKey() {
+    ReconcileReports reports = begun();
+    Fact<byte[]> changed = new Fact<>(Keys.raw("x/a"), new byte[0], 3, 18, 5, Optional.empty());
+    reports.onInitial(new WatchInitial(20, List.of(changed), true, true, "n1"));
+    position = 20;
+    assertThat(reported()).containsExactly("applied [10]");
+    assertThat(reports.starts("b")).isEqualTo(20);
   }
 
   @Test
   void aStuckKeyIsARefusalUntilItIsDone() {
     ReconcileReports reports = begun();
     change(reports, 11, "a");
-    reports.reconciled("a", 11, "no machine");
+    reports.reconciled("a", 11, true, "no machine");
     assertThat(reported()).containsExactly("applied [10]", "refused [11, a: no machine]");
     change(reports, 12, "a");
-    reports.reconciled("a", 12, "no machine");
+    reports.reconciled("a", 12, true, "no machine");
     assertThat(reported()).isEmpty();
-    reports.reconciled("a", 12, null);
+    reports.reconciled("a", 12, true, null);
     assertThat(reported()).containsExactly("applied [12]");
     reports.close();
     assertThat(reported()).containsExactly("close");

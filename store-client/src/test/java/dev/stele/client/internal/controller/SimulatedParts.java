@@ -64,6 +64,7 @@ public final class SimulatedParts implements Controllers.Parts {
   private final UnaryOperator<Leases> leases;
   private final Mutant bug;
   private final Map<String, Fact<byte[]>> answers = new HashMap<>();
+  private @Nullable Controllers controllers;
 
   /**
    * Parts.
@@ -85,7 +86,10 @@ public final class SimulatedParts implements Controllers.Parts {
 
   /** Begins a controller of these parts. */
   public ControllerBuilder.Named controller(String name) {
-    return new Controllers(client, time, ObservationRegistry.NOOP, this).controller(name);
+    if (controllers == null) {
+      controllers = new Controllers(client, time, ObservationRegistry.NOOP, this);
+    }
+    return controllers.controller(name);
   }
 
   /** Begins an elector of these parts. */

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.controller;
+
+import dev.stele.client.StoreClient;
+import dev.stele.client.internal.controller.ControllerContext.Spec;
+import dev.stele.client.internal.watch.Watches;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+
+/** The watcher name under which a controller reports what it has reconciled. Thread-safe. */
+final class ReportName {
+  private final StoreClient client;
+  private final Users users;
+  private final Spec<?> spec;
+  private final String watcher;
+
+  /** The named controllers of one client. */
+  static final class Users {
+    private final Map<ReportName, BooleanSupplier> isClosed = new ConcurrentHashMap<>();
+
+    void add(ReportName name, Component controller) {
+      forgetClosed();
+      isClosed.put(name, controller::isClosed);
+    }
+
+    private void forgetClosed() {
+      isClosed.values().removeIf(BooleanSupplier::getAsBoolean);
+    }
+  }
+
+  ReportName(StoreClient client, Users users, Spec<?> spec, String watcher) {
+    if (spec.shards() > 0) {
+      Watches.checkName(watcher + "/" + (spec.shards() - 1));
+    }
+    this.client = client;
+    this.users = users;
+    this.spec = spec;
+    this.watcher = watcher;
+  }
+
+  /** The watches of one term. */
+  ReconcileReports.Watches watches(int shard, long token) {
+    if (spec.shards() == 0) {
+      return from -> client.watch(spec.sources().own()).named(watcher).from(from);
+    }
+    Watches.Incarnations streams = Watches.Incarnations.ofToken(token);
+    return from ->
+        streams.number(client.watch(spec.sources().own()).named(watcher + "/" + shard).from(from));
+  }
+
+  /** Why this controller must not report: its reports would pass for those of another one. */
+  Optional<String> clash() {
+    users.forgetClosed();
+    return users.isClosed.keySet().stream()
+        .filter(other -> other.watcher.equals(watcher) && !other.spec.name().equals(spec.name()))
+        .filter(other -> (other.spec.shards() == 0) == (spec.shards() == 0))
+        .findAny()
+        .map(
+            other ->
+                "the controller "
+                    + other.spec.name()
+                    + " is also named "
+                    + watcher
+                    + ": give each controller its own watcher name");
+  }
+}
