@@ -82,11 +82,15 @@ final class ReleasedClientsRestoreIT {
         clients.forEach(client -> client.process().destroy());
         clients.forEach(client -> client.await(LONG));
       }
+      long epoch = latest().epoch();
+      List<PublishedSnapshot> earlier =
+          new DirectoryPlace(place).list().stream().filter(one -> one.epoch() < epoch).toList();
+      assertThat(earlier.stream().map(PublishedSnapshot::epoch).distinct()).hasSize(2);
       done(current, at("snapshot", "publish", place.toString(), "--once", "--keep", "1"));
-      assertThat(new DirectoryPlace(place).list().stream().map(PublishedSnapshot::epoch))
-          .as("the last snapshot of each epoch")
-          .hasSize(3)
-          .doesNotHaveDuplicates();
+      assertThat(new DirectoryPlace(place).list())
+          .as("the new snapshot, and those of earlier epochs")
+          .hasSize(earlier.size() + 1)
+          .containsAll(earlier);
       assertThat(done(old, "snapshot", "list", place.toString()).output())
           .contains(latest().name());
     }

@@ -46,6 +46,16 @@ record DecryptingPlace(SnapshotPlace place, Identities identities) implements Sn
   }
 
   @Override
+  public Optional<PlaceKinds> kinds() throws IOException {
+    return place.kinds();
+  }
+
+  @Override
+  public void recordKinds(PlaceKinds kinds) throws IOException {
+    place.recordKinds(kinds);
+  }
+
+  @Override
   public void delete(PublishedSnapshot snapshot) throws IOException {
     place.delete(snapshot);
   }

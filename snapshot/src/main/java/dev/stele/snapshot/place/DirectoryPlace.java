@@ -100,6 +100,21 @@ public final class DirectoryPlace implements SnapshotPlace {
   }
 
   @Override
+  public Optional<PlaceKinds> kinds() throws IOException {
+    try (InputStream in = Files.newInputStream(folder.resolve(PlaceKinds.NAME))) {
+      return PlaceKinds.read(in);
+    } catch (NoSuchFileException none) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public void recordKinds(PlaceKinds kinds) throws IOException {
+    create();
+    appear(PlaceKinds.NAME, part -> disk.write(part, kinds.bytes()));
+  }
+
+  @Override
   public void delete(PublishedSnapshot snapshot) throws IOException {
     disk.delete(folder.resolve(snapshot.name()));
   }

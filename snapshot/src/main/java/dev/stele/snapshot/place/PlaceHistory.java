@@ -15,7 +15,7 @@ import java.util.Optional;
 
 /**
  * Keeps a place to one history. It admits only a snapshot that continues what the place holds, and
- * tells which snapshots a later one provably replaces. Each object serves one publication.
+ * tells which snapshots that one provably replaces. Each object serves one publication.
  *
  * <p>A failed call to the place is never an answer: it is thrown, and nothing is concluded.
  */
@@ -23,7 +23,9 @@ final class PlaceHistory {
   private final SnapshotPlace place;
   private final String clusterId;
   private final PublishedSnapshot taken;
+  private final List<String> kinds;
   private final Map<PublishedSnapshot, Origin> origins = new HashMap<>();
+  private final Map<PublishedSnapshot, List<String>> readKinds = new HashMap<>();
   private boolean isRepeat;
 
   /** What is known of a snapshot's cluster. */
@@ -45,6 +47,7 @@ final class PlaceHistory {
     this.place = place;
     this.clusterId = header.clusterId();
     this.taken = PublishedSnapshot.of(header);
+    this.kinds = header.kinds();
   }
 
   /**
@@ -88,11 +91,29 @@ final class PlaceHistory {
               last.get().name(),
               place));
     }
-    if (isEncrypted
-        && place.owner().filter(owner -> owner.clusterId().equals(clusterId)).isEmpty()) {
+    if (isRepeat && origin(taken) == Origin.OWN && !hasKindsOf(taken)) {
+      throw new IOException(
+          "%s in %s may have other kinds, and was not replaced. Publish these kinds to another place"
+              .formatted(taken.name(), place));
+    }
+    if (isEncrypted) {
+      recordHeader();
+    }
+  }
+
+  /** Records what later publishers cannot read in an encrypted snapshot. */
+  private void recordHeader() throws IOException {
+    if (place.owner().filter(owner -> owner.clusterId().equals(clusterId)).isEmpty()) {
       place.own(new PlaceOwner(clusterId, taken));
     }
-    origins.put(taken, Origin.OWN);
+    boolean isRecorded =
+        place
+            .kinds()
+            .map(known -> known.kinds().equals(kinds) && taken.isSince(known.since()))
+            .orElse(kinds.isEmpty());
+    if (!isRecorded) {
+      place.recordKinds(new PlaceKinds(kinds, taken));
+    }
   }
 
   private static IOException refusal(String why) {
@@ -139,31 +160,36 @@ final class PlaceHistory {
   }
 
   /**
-   * Whether a later snapshot of the same cluster and epoch replaces {@code old}. A later epoch
-   * replaces nothing: it may have been restored from an older backup.
-   *
-   * @param all the place's snapshots, the newest first
+   * Whether the published snapshot replaces {@code old}. No other one can: only it was just read
+   * back, and any other may be damaged, which a download or a missing key would have to reveal. It
+   * replaces nothing of an earlier epoch, because it may have been restored from an older backup.
    */
-  boolean isSuperseded(PublishedSnapshot old, List<PublishedSnapshot> all) throws IOException {
-    Origin origin = origin(old);
-    for (PublishedSnapshot other : all) {
-      if (other.epoch() == old.epoch() && follows(other, old, origin) && origin(other) == origin) {
-        return true;
-      }
+  boolean supersedes(PublishedSnapshot old) throws IOException {
+    if (old.epoch() != taken.epoch() || old.equals(taken)) {
+      return false;
     }
-    return origin == Origin.USELESS;
+    return switch (origin(old)) {
+      case USELESS -> true;
+      case FOREIGN, UNRECORDED, UNKNOWN -> false;
+      case OWN -> !taken.isBehind(old) && hasKindsOf(old);
+    };
   }
 
-  private boolean follows(PublishedSnapshot other, PublishedSnapshot old, Origin origin) {
-    return switch (origin) {
-      case USELESS, FOREIGN, UNKNOWN -> false;
-      // The last one stays, because it may be the only backup of another cluster.
-      case UNRECORDED -> !other.isBehind(old) && other.takenAt().isAfter(old.takenAt());
-      case OWN ->
-          other.equals(taken)
-              ? !taken.isBehind(old) && !taken.equals(old)
-              : PublishedSnapshot.NEWEST_FIRST.compare(other, old) < 0;
-    };
+  /** Whether the published snapshot has every kind of {@code other}, whose origin was read. */
+  private boolean hasKindsOf(PublishedSnapshot other) throws IOException {
+    if (kinds.isEmpty()) {
+      return true;
+    }
+    List<String> its = readKinds.get(other);
+    if (its == null) {
+      its =
+          place
+              .kinds()
+              .filter(known -> other.isSince(known.since()))
+              .map(PlaceKinds::kinds)
+              .orElse(List.of());
+    }
+    return !its.isEmpty() && kinds.containsAll(its);
   }
 
   private Origin origin(PublishedSnapshot snapshot) throws IOException {
@@ -177,6 +203,7 @@ final class PlaceHistory {
 
   private Origin read(PublishedSnapshot snapshot) throws IOException {
     try (SnapshotReader reader = new SnapshotReader(place.read(snapshot))) {
+      readKinds.put(snapshot, reader.header().kinds());
       return of(reader.header().clusterId());
     } catch (SnapshotException e) {
       return switch (e.problem()) {

@@ -43,6 +43,6 @@ public record PlaceOwner(String clusterId, PublishedSnapshot since) {
   }
 
   boolean covers(PublishedSnapshot snapshot) {
-    return !snapshot.takenAt().isBefore(since.takenAt()) && !snapshot.isBehind(since);
+    return snapshot.isSince(since);
   }
 }

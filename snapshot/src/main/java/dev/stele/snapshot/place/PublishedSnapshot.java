@@ -58,6 +58,11 @@ public record PublishedSnapshot(long epoch, long revision, Instant takenAt) {
     return epoch < other.epoch || (epoch == other.epoch && revision < other.revision);
   }
 
+  /** Whether this is {@code first}, or follows it both in time and in state. */
+  boolean isSince(PublishedSnapshot first) {
+    return !takenAt.isBefore(first.takenAt) && !isBehind(first);
+  }
+
   /** The name of its file. */
   public String name() {
     return String.format(

@@ -44,6 +44,17 @@ public interface SnapshotPlace extends AutoCloseable {
   /** Records the cluster of encrypted snapshots. A place that cannot do so keeps them all. */
   default void own(PlaceOwner owner) throws IOException {}
 
+  /** Returns what {@link #recordKinds} recorded; empty if nothing. */
+  default Optional<PlaceKinds> kinds() throws IOException {
+    return Optional.empty();
+  }
+
+  /**
+   * Records the kinds in encrypted snapshots. In a place that cannot do so, only a full snapshot
+   * replaces them.
+   */
+  default void recordKinds(PlaceKinds kinds) throws IOException {}
+
   /** Deletes a snapshot. Does nothing if it does not exist. */
   void delete(PublishedSnapshot snapshot) throws IOException;
 

@@ -432,13 +432,12 @@ public final class SnapshotPublisher {
       long started = nanoTime.getAsLong();
       Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>());
       try {
-        List<PublishedSnapshot> all = place.list();
-        for (PublishedSnapshot old : retention.expired(all, place.latest(), now)) {
+        for (PublishedSnapshot old : retention.expired(place.list(), place.latest(), now)) {
           if (nanoTime.getAsLong() - started > LONGEST.toNanos()
               || outcome.failures.size() == MAX_FAILURES) {
             break;
           }
-          if (isSuperseded(history, old, all, outcome)) {
+          if (isSuperseded(history, old, outcome)) {
             delete(old, outcome);
           }
         }
@@ -450,9 +449,9 @@ public final class SnapshotPublisher {
 
     /** Reports only one failure: archived snapshots are unreadable, and must not stop pruning. */
     private static boolean isSuperseded(
-        PlaceHistory history, PublishedSnapshot old, List<PublishedSnapshot> all, Outcome outcome) {
+        PlaceHistory history, PublishedSnapshot old, Outcome outcome) {
       try {
-        return history.isSuperseded(old, all);
+        return history.supersedes(old);
       } catch (IOException e) {
         if (outcome.failures.isEmpty()) {
           outcome.failures.add(e);

@@ -18,6 +18,7 @@ final class FailingPlace implements SnapshotPlace {
   final Map<PublishedSnapshot, byte[]> files = new TreeMap<>(PublishedSnapshot.NEWEST_FIRST);
   Optional<PublishedSnapshot> pointer = Optional.empty();
   Optional<PlaceOwner> owner = Optional.empty();
+  private Optional<PlaceKinds> recorded = Optional.empty();
   private Outage outage = Outage.NONE;
   private int calls;
   private boolean isRecovered;
@@ -37,6 +38,7 @@ final class FailingPlace implements SnapshotPlace {
     copy.files.putAll(files);
     copy.pointer = pointer;
     copy.owner = owner;
+    copy.recorded = recorded;
     copy.outage = next;
     return copy;
   }
@@ -117,6 +119,17 @@ final class FailingPlace implements SnapshotPlace {
   @Override
   public void own(PlaceOwner next) throws IOException {
     call(() -> owner = Optional.of(next));
+  }
+
+  @Override
+  public Optional<PlaceKinds> kinds() throws IOException {
+    call(() -> {});
+    return recorded;
+  }
+
+  @Override
+  public void recordKinds(PlaceKinds kinds) throws IOException {
+    call(() -> recorded = Optional.of(kinds));
   }
 
   @Override

@@ -51,6 +51,16 @@ class ForwardingPlace implements SnapshotPlace {
   }
 
   @Override
+  public Optional<PlaceKinds> kinds() throws IOException {
+    return place.kinds();
+  }
+
+  @Override
+  public void recordKinds(PlaceKinds kinds) throws IOException {
+    place.recordKinds(kinds);
+  }
+
+  @Override
   public void delete(PublishedSnapshot snapshot) throws IOException {
     place.delete(snapshot);
   }

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -43,6 +44,7 @@ final class SnapshotPublisherTest {
   private String cluster = "c1";
   private long epoch;
   private Recipients recipients = Recipients.NONE;
+  private List<String> kinds = List.of();
   private boolean storeIsAway;
   private boolean lockIsFree = true;
   private boolean lockIsHeld;
@@ -86,8 +88,7 @@ final class SnapshotPublisherTest {
       public void saveTo(Path file) throws IOException {
         answer();
         SnapshotHeader header =
-            new SnapshotHeader(
-                cluster, epoch, revision, 0, 2, START.plus(passed), List.of(), "test");
+            new SnapshotHeader(cluster, epoch, revision, 0, 2, START.plus(passed), kinds, "test");
         Recipients.Verifiable keys = recipients.withTemporaryKey();
         identities = keys.identity();
         WholeFile.write(
@@ -224,7 +225,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void onlyTheLastEncryptedSnapshotOfAnEarlierReleaseIsKept() throws Exception {
+  void encryptedSnapshotsOfAnUnknownClusterAreKept() throws Exception {
     encrypt();
     publishSeveral();
     List<PublishedSnapshot> before = place.list();
@@ -233,19 +234,62 @@ final class SnapshotPublisherTest {
 
     cluster = "c2";
     publishSeveral();
-    assertThat(place.list()).hasSize(3).contains(before.get(0));
+    assertThat(place.list()).hasSize(4).containsAll(before);
   }
 
   @Test
-  void lastSnapshotOfAnEarlierEpochIsKeptAndThatEpochCannotReturn() throws Exception {
+  void snapshotsOfAnEarlierEpochAreKeptAndThatEpochCannotReturn() throws Exception {
     publishSeveral();
     epoch = 1;
     publishSeveral();
     assertThat(place.list().stream().map(PublishedSnapshot::revision))
-        .containsExactly(108L, 107L, 104L);
+        .containsExactly(108L, 107L, 104L, 103L);
 
     epoch = 0;
     assertThatThrownBy(this::publishSeveral).hasMessageContaining("is behind");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aTruncatedSnapshotReplacesNoSoundOne(boolean isEncrypted) throws Exception {
+    if (isEncrypted) {
+      encrypt();
+    }
+    publishSeveral();
+    List<PublishedSnapshot> before = place.list();
+    Path newest = temporary.resolve("published").resolve(before.get(0).name());
+    Files.write(newest, Arrays.copyOf(Files.readAllBytes(newest), (int) Files.size(newest) - 40));
+
+    epoch = 1;
+    publishSeveral();
+    assertThat(place.list()).contains(before.get(1));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSnapshotReplacesOnlyThoseWhoseKindsItHas(boolean isEncrypted) throws Exception {
+    if (isEncrypted) {
+      encrypt();
+    }
+    for (int round = 0; round < 2; round++) {
+      kinds = List.of();
+      publishSeveral();
+      assertThat(place.list()).hasSize(2);
+      for (String kind : List.of("config", "desired")) {
+        List<PublishedSnapshot> before = place.list();
+        kinds = List.of(kind);
+        publishSeveral();
+        assertThat(place.list()).containsAll(before).hasSize(before.size() + 2);
+      }
+    }
+  }
+
+  /** A relay without its cluster gives every snapshot the same name. */
+  @Test
+  void aSnapshotOfSomeKindsDoesNotOverwriteAFullOne() throws Exception {
+    publisher.publishOnce();
+    kinds = List.of("desired");
+    assertThatThrownBy(publisher::publishOnce).hasMessageContaining("may have other kinds");
   }
 
   @Test

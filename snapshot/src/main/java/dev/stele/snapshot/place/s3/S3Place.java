@@ -2,6 +2,7 @@
 package dev.stele.snapshot.place.s3;
 
 import dev.stele.snapshot.place.Patience;
+import dev.stele.snapshot.place.PlaceKinds;
 import dev.stele.snapshot.place.PlaceOwner;
 import dev.stele.snapshot.place.Pointer;
 import dev.stele.snapshot.place.PublishedSnapshot;
@@ -200,6 +201,20 @@ public final class S3Place implements SnapshotPlace {
   private void put(String name, byte[] content) throws IOException {
     String checksum = location.checksum().of(new ByteArrayInputStream(content));
     put(name, checksum, RequestBody.fromBytes(content), content.length);
+  }
+
+  @Override
+  public Optional<PlaceKinds> kinds() throws IOException {
+    try (InputStream in = get(PlaceKinds.NAME)) {
+      return PlaceKinds.read(in);
+    } catch (NoSuchFileException none) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public void recordKinds(PlaceKinds kinds) throws IOException {
+    put(PlaceKinds.NAME, kinds.bytes());
   }
 
   @Override
