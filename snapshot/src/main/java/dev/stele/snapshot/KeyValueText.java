@@ -2,7 +2,8 @@
 package dev.stele.snapshot;
 
 import dev.stele.snapshot.SnapshotException.Problem;
-import java.nio.ByteBuffer;
+import dev.stele.snapshot.SnapshotHeader.Recovery;
+import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -11,6 +12,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * Reads and writes the texts of a snapshot: {@code name=value} lines in UTF-8, which every language
@@ -18,6 +20,7 @@ import java.util.Map;
  */
 final class KeyValueText {
   private static final String KEEP = "keep";
+  private static final String COMMITTED = "committed-revision";
 
   private final Map<String, String> values = new LinkedHashMap<>();
   private final long offset;
@@ -37,11 +40,16 @@ final class KeyValueText {
             "taken-at", header.takenAt().toString(),
             "kinds", String.join(",", header.kinds()),
             "producer", header.producer());
-    if (!header.keepsLeases()) {
-      return common;
+    ByteArrayOutputStream all = new ByteArrayOutputStream();
+    all.writeBytes(common);
+    if (header.keepsLeases()) {
+      all.writeBytes(text("leases", KEEP));
     }
-    byte[] leases = text("leases", KEEP);
-    return ByteBuffer.allocate(common.length + leases.length).put(common).put(leases).array();
+    if (header.recovery().isPresent()) {
+      all.writeBytes(text("term", Long.toString(header.recovery().get().term())));
+      all.writeBytes(text(COMMITTED, Long.toString(header.committedRevision())));
+    }
+    return all.toByteArray();
   }
 
   static byte[] of(long facts, long blocks, String sha256) {
@@ -95,10 +103,21 @@ final class KeyValueText {
           kinds.isEmpty() ? List.of() : List.of(kinds.split(",", -1)),
           value("producer"),
           format,
-          format >= SnapshotWriter.FORMAT_KEPT_LEASES && KEEP.equals(values.get("leases")));
+          format >= SnapshotWriter.FORMAT_KEPT_LEASES && KEEP.equals(values.get("leases")),
+          recovery());
     } catch (IllegalArgumentException | ArithmeticException | DateTimeException e) {
       throw wrong(String.valueOf(e.getMessage()));
     }
+  }
+
+  private Optional<Recovery> recovery() throws SnapshotException {
+    if (values.containsKey(COMMITTED)) {
+      return Optional.of(new Recovery(number("term"), number(COMMITTED)));
+    }
+    // Release 0.5.0 recorded neither, so nothing in its recovered files is known to be committed.
+    return value("producer").equals(Recovery.PRODUCER)
+        ? Optional.of(new Recovery(0, 0))
+        : Optional.empty();
   }
 
   long number(String name) throws SnapshotException {

@@ -4,6 +4,7 @@ package dev.stele.snapshot;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * Identifies the state in a snapshot.
@@ -22,6 +23,8 @@ import java.util.Objects;
  *     adds {@code keepsLeases}
  * @param keepsLeases whether a restore keeps the leases of etcd clients instead of ending them.
  *     Safe only if nothing was written after the snapshot, as with an import from etcd
+ * @param recovery present if the snapshot was recovered from a Raft log, so that its last revisions
+ *     may never have been committed
  */
 public record SnapshotHeader(
     String clusterId,
@@ -33,7 +36,19 @@ public record SnapshotHeader(
     List<String> kinds,
     String producer,
     int format,
-    boolean keepsLeases) {
+    boolean keepsLeases,
+    Optional<Recovery> recovery) {
+  /**
+   * How far a recovered log goes. Uncommitted revisions of different terms are not comparable.
+   *
+   * @param term the Raft term of its last entry; 0 if unknown
+   * @param committedRevision the last revision that is known to be committed
+   */
+  public record Recovery(long term, long committedRevision) {
+    /** The producer of recovered snapshots. */
+    public static final String PRODUCER = "stele snapshot recover";
+  }
+
   public SnapshotHeader {
     Objects.requireNonNull(takenAt, "takenAt");
     if (clusterId.isEmpty()) {
@@ -50,6 +65,32 @@ public record SnapshotHeader(
     }
     takenAt = Instant.ofEpochMilli(takenAt.toEpochMilli());
     kinds = kinds.stream().sorted().distinct().toList();
+  }
+
+  /** The header of a file whose revisions are all committed. */
+  public SnapshotHeader(
+      String clusterId,
+      long epoch,
+      long revision,
+      long storeTimeMillis,
+      int featureLevel,
+      Instant takenAt,
+      List<String> kinds,
+      String producer,
+      int format,
+      boolean keepsLeases) {
+    this(
+        clusterId,
+        epoch,
+        revision,
+        storeTimeMillis,
+        featureLevel,
+        takenAt,
+        kinds,
+        producer,
+        format,
+        keepsLeases,
+        Optional.empty());
   }
 
   /** The header of a file whose leases a restore ends. */
@@ -87,6 +128,11 @@ public record SnapshotHeader(
       List<String> kinds,
       String producer) {
     this(clusterId, epoch, revision, storeTimeMillis, featureLevel, takenAt, kinds, producer, 1);
+  }
+
+  /** The last revision that is known to be committed. */
+  public long committedRevision() {
+    return recovery.map(Recovery::committedRevision).orElse(revision);
   }
 
   /** Whether the file records each fact's author. */

@@ -67,6 +67,18 @@ final class SnapshotFileTest {
         .hasMessage("snapshot format 2 cannot keep leases");
   }
 
+  @Test
+  void aRecoveredFileOfAnEarlierReleaseHasNoCommittedRevision() throws IOException {
+    SnapshotHeader old =
+        new SnapshotHeader("c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "stele snapshot recover");
+    Path file = file(SampleSnapshots.bytes(old, List.of()));
+    assertThat(
+            SnapshotVerifier.verify(file, read -> {})
+                .header()
+                .map(SnapshotHeader::committedRevision))
+        .contains(0L);
+  }
+
   /** Earlier releases read it. */
   @Test
   void formatOneOmitsCallerNames() throws IOException {

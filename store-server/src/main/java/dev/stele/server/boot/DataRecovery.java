@@ -17,6 +17,7 @@ import dev.stele.server.storage.rocks.NativeLibrary;
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.SnapshotHeader.Recovery;
 import dev.stele.snapshot.SnapshotSummary;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
@@ -52,15 +53,9 @@ public final class DataRecovery {
   /**
    * What a snapshot contains.
    *
-   * @param committedRevision the last revision that is known to be committed. Later ones were in
-   *     the log: each was either acknowledged, or its outcome was unknown to its client
    * @param warnings what else may be wrong with the snapshot
    */
-  public record Recovered(
-      SnapshotHeader header,
-      SnapshotSummary summary,
-      long committedRevision,
-      List<String> warnings) {}
+  public record Recovered(SnapshotHeader header, SnapshotSummary summary, List<String> warnings) {}
 
   /** Whether the node of {@code directory} is known to be the only one of its cluster. */
   public static boolean isAlone(Path directory) throws IOException {
@@ -159,14 +154,17 @@ public final class DataRecovery {
           .line(directory)
           .ifPresent(why -> warnings.add("the node has the alarm " + alarm + ": " + why));
     }
+    long term = marker.belonging() == Belonging.RELAY ? 0 : store.applied().term();
     try (StateStore.Snapshot state = store.snapshot()) {
-      SnapshotHeader header = StoreExport.header(state, Instant.now(), options.keepsEtcdLeases());
+      SnapshotHeader header =
+          StoreExport.header(
+              state, Instant.now(), options.keepsEtcdLeases(), new Recovery(term, committed));
       SnapshotSummary summary =
           WholeFile.write(
               file,
               Optional.of(FileAccess.OWNER_ONLY),
               options.recipients().encrypting(out -> StoreExport.write(state, header, out)));
-      return new Recovered(header, summary, committed, List.copyOf(warnings));
+      return new Recovered(header, summary, List.copyOf(warnings));
     }
   }
 

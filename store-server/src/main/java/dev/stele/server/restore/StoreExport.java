@@ -9,6 +9,7 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.SnapshotHeader.Recovery;
 import dev.stele.snapshot.SnapshotLease;
 import dev.stele.snapshot.SnapshotSummary;
 import dev.stele.snapshot.SnapshotWriter;
@@ -17,6 +18,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 
 /** Writes a store that no node is using as a snapshot, the same as a client would save. */
 public final class StoreExport {
@@ -30,7 +32,8 @@ public final class StoreExport {
    *
    * @param keepsEtcdLeases whether a restore keeps the leases of etcd clients, as etcd does
    */
-  public static SnapshotHeader header(View view, Instant takenAt, boolean keepsEtcdLeases) {
+  public static SnapshotHeader header(
+      View view, Instant takenAt, boolean keepsEtcdLeases, Recovery recovery) {
     StoreMeta meta = view.meta();
     ClusterIdentity identity = meta.identity().orElseThrow();
     int format = meta.hasPermissions() ? FORMAT_WITH_PERMISSIONS : 1;
@@ -42,9 +45,10 @@ public final class StoreExport {
         meta.featureLevel(),
         takenAt,
         List.of(),
-        "stele snapshot recover",
+        Recovery.PRODUCER,
         keepsEtcdLeases ? FORMAT_WITH_LEASES : format,
-        keepsEtcdLeases);
+        keepsEtcdLeases,
+        Optional.of(recovery));
   }
 
   public static SnapshotSummary write(View view, SnapshotHeader header, OutputStream out)

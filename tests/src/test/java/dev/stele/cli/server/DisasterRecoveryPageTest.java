@@ -112,6 +112,7 @@ final class DisasterRecoveryPageTest {
     real.put("/etc/stele/server.yaml", config.toString());
     real.put("/backups/stele", folder.resolve("backups").toString());
     real.put("rescued.snapshot", folder.resolve("rescued.snapshot").toString());
+    real.put("restored.snapshot", folder.resolve("restored.snapshot").toString());
     real.put("10.0.0.1:7400", node.address().api());
     real.put("relay.example.org:7400", relay.endpoint());
   }

@@ -15,8 +15,13 @@ final class SnapshotJson {
             .put("clusterId", header.clusterId())
             .put("epoch", header.epoch())
             .put("revision", header.revision())
+            .put("committedRevision", header.committedRevision())
             .put("takenAt", header.takenAt().toString())
             .put("producer", header.producer());
+    header
+        .recovery()
+        .filter(log -> log.term() > 0)
+        .ifPresent(log -> document.put("term", log.term()));
     header.kinds().forEach(document.withArray("kinds")::add);
     return document;
   }

@@ -150,7 +150,7 @@ public final class SnapshotRecoverCommand extends OutputCommand {
   /** What was recovered, and how certain it is. */
   public static List<String> describe(Recovered recovered) {
     SnapshotHeader header = recovered.header();
-    long committed = recovered.committedRevision();
+    long committed = header.committedRevision();
     return List.of(
         String.format(
             Locale.ROOT,
@@ -169,9 +169,7 @@ public final class SnapshotRecoverCommand extends OutputCommand {
 
   private static ObjectNode json(Recovered recovered) {
     ObjectNode document =
-        SnapshotJson.of(recovered.header())
-            .put("facts", recovered.summary().facts())
-            .put("committedRevision", recovered.committedRevision());
+        SnapshotJson.of(recovered.header()).put("facts", recovered.summary().facts());
     recovered.warnings().forEach(document.putArray("warnings")::add);
     return document;
   }

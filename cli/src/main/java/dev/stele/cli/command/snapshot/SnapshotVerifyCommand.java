@@ -12,6 +12,7 @@ import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.SnapshotException;
 import dev.stele.snapshot.SnapshotException.Problem;
 import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.SnapshotHeader.Recovery;
 import dev.stele.snapshot.SnapshotVerifier;
 import dev.stele.snapshot.Verification;
 import dev.stele.snapshot.Verification.Damage;
@@ -79,12 +80,26 @@ public final class SnapshotVerifyCommand extends OutputCommand {
                       header.epoch(),
                       header.revision(),
                       header.takenAt());
+              header.recovery().ifPresent(log -> print(log, header.revision()));
               print(contents(header, verified));
             });
     for (Damage damage : verified.damages()) {
       print(damage.problem() + ": " + damage.message());
     }
     print(verified.isSound() ? "sound" : "NOT SOUND: do not restore it");
+  }
+
+  private void print(Recovery log, long revision) {
+    print(
+        String.format(
+            Locale.ROOT,
+            "recovered from a data directory: term %s, committed revision %d",
+            log.term() > 0 ? Long.toString(log.term()) : "unknown",
+            log.committedRevision()));
+    if (log.committedRevision() < revision) {
+      print(
+          "later revisions may be uncommitted, so a file with a lower revision may be newer: see 'Choose a file' in docs/operations/disaster-recovery.md");
+    }
   }
 
   private static String contents(SnapshotHeader header, Verification verified) {
