@@ -8,6 +8,8 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
+import dev.stele.snapshot.SnapshotException;
+import dev.stele.snapshot.SnapshotReader;
 import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.SnapshotPlace;
 import java.io.IOException;
@@ -23,9 +25,9 @@ import picocli.CommandLine.Mixin;
     header = "List the snapshots that are published in a place.",
     description = {
       "Lists the newest first; 'latest' marks the one that readers use. Needs no" + " cluster.",
-      "Exits with code 1 if the pointer 'latest' is damaged or dangling. Readers"
+      "Exits with code 1 if the pointer 'latest' is damaged or dangling, or names a file without a valid header. Readers"
           + " then use the newest usable snapshot, and the next publication repairs the"
-          + " pointer."
+          + " pointer. Only 'stele snapshot verify' checks a whole file."
     },
     footer = {
       "  stele snapshot list /backups/stele",
@@ -49,10 +51,12 @@ public final class SnapshotListCommand extends OutputCommand {
     try {
       latest = opened.latest();
       problem =
-          latest
-              .filter(named -> !published.contains(named))
-              .map(
-                  named -> "the pointer 'latest' names " + named.name() + ", which does not exist");
+          latest.flatMap(
+              named ->
+                  (published.contains(named)
+                          ? damage(opened, named)
+                          : Optional.of("does not exist"))
+                      .map(why -> "the pointer 'latest' names " + named.name() + ", which " + why));
     } catch (IOException e) {
       problem = Optional.of(PublisherEvents.message(e));
     }
@@ -63,6 +67,23 @@ public final class SnapshotListCommand extends OutputCommand {
       problem.ifPresent(text -> note(text));
     }
     return problem.isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
+  }
+
+  /** Reads only the header, because the file may be large. */
+  private Optional<String> damage(SnapshotPlace opened, PublishedSnapshot snapshot) {
+    try {
+      new SnapshotReader(opened.read(snapshot)).close();
+    } catch (SnapshotException e) {
+      return switch (e.problem()) {
+        case ENCRYPTED, NEWER, COMPRESSED -> Optional.empty();
+        case EMPTY, FOREIGN, TRUNCATED, DAMAGED, MIXED ->
+            Optional.of("is unusable: " + e.getMessage());
+      };
+    } catch (IOException e) {
+      // No verdict: this user may be allowed only to list.
+      note("warning: cannot check " + snapshot.name() + ": " + PublisherEvents.message(e));
+    }
+    return Optional.empty();
   }
 
   private static List<PublishedSnapshot> list(SnapshotPlace opened) {

@@ -66,13 +66,13 @@ import picocli.CommandLine.Option;
           + " another takes over if it fails. Even after a crash, 'latest' names a"
           + " complete snapshot.",
       "A snapshot is kept while --keep or --keep-age covers it. The newest one, and"
-          + " the one that 'latest' names, are always kept."
+          + " the one that 'latest' names, are always kept. So are those of earlier epochs, and those with a kind that the new snapshot lacks."
     },
     footer = {
       "  stele snapshot publish /backups/stele --every 1h --keep 48",
       "  stele snapshot publish 's3://edge/desired?region=eu-central-1' --kind desired --every 1m"
           + " --after-revisions 1000",
-      "  stele snapshot publish /backups/stele --once"
+      "  stele snapshot publish /backups/stele --once --keep 48"
     })
 public final class SnapshotPublishCommand extends StoreCommand {
   @Mixin private PlaceArgument place = new PlaceArgument();
@@ -111,7 +111,9 @@ public final class SnapshotPublishCommand extends StoreCommand {
       description = "Include only this kind. May be repeated.")
   private List<String> kinds = List.of();
 
-  @Option(names = "--once", description = "Publish one snapshot and exit.")
+  @Option(
+      names = "--once",
+      description = "Publish one snapshot, delete old ones as --keep and --keep-age say, and exit.")
   private boolean once;
 
   @Option(
@@ -232,7 +234,11 @@ public final class SnapshotPublishCommand extends StoreCommand {
     try {
       if (!publisher.publishOnce()) {
         throw new CliException(
-            Reason.LEASE_HELD, "another publisher is active: it holds lease/" + name, null);
+            Reason.LEASE_HELD,
+            "another publisher is active: it holds lease/"
+                + name
+                + ". For a backup now, run 'stele snapshot save FILE'",
+            null);
       }
       return ExitCode.OK;
     } catch (IOException e) {

@@ -114,7 +114,7 @@ final class PublishCommandsTest {
     cli.store.fail(new LeaseHeldException("h-2 has it", null, "h-2", 40));
     Result result = cli.run("snapshot", "publish", "backups", "--once");
     assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).contains("LEASE_HELD", "lease/snapshots/publisher-");
+    assertThat(result.err()).contains("LEASE_HELD", "lease/snapshots/publisher-", "snapshot save");
     assertThat(directory.resolve("backups")).doesNotExist();
   }
 
@@ -170,6 +170,16 @@ final class PublishCommandsTest {
     assertThat(result.err()).contains("which does not exist");
     Files.writeString(directory.resolve("backups/latest"), "");
     assertThat(list("-o", "json").out()).contains("\"latest\":null,\"problem\":\"the pointer");
+  }
+
+  @Test
+  void listReportsAnEmptyLatestSnapshot() throws IOException {
+    publish();
+    Path place = directory.resolve("backups");
+    Files.write(place.resolve(Files.readString(place.resolve("latest")).strip()), new byte[0]);
+    Result result = list();
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.err()).contains("which is unusable", "empty");
   }
 
   @Test
