@@ -6,6 +6,7 @@ import dev.stele.server.common.Marker;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.ConsensusNode;
 import dev.stele.server.consensus.Founders;
+import dev.stele.server.consensus.Replication;
 import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Damage;
 import dev.stele.server.lifecycle.Effect;
@@ -475,9 +476,10 @@ final class LifecycleDriver implements Lifecycle {
 
   private void askConsent(SetAsideReason reason) throws IOException, InterruptedException {
     if (!node.isOpen()) {
-      report(peers.consent(reason, knownNodes, true));
+      report(peers.consent(reason, knownNodes, null));
     } else if (reason.requested() || isDue(Effect.AskConsent.class, ASK_CONSENT_EVERY)) {
-      report(peers.consent(reason, node.last().consensus().roster().nodes(), false));
+      Replication open = node.last().consensus();
+      report(peers.consent(reason, open.roster().nodes(), open));
     }
   }
 

@@ -3,11 +3,13 @@ package dev.stele.server.boot;
 
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.consensus.PeerSurvey;
+import dev.stele.server.consensus.Replication;
 import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.RepairRules;
 import dev.stele.server.lifecycle.SetAsideReason;
 import dev.stele.server.lifecycle.SurveyAnswer;
+import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.ServerContext;
@@ -61,9 +63,11 @@ final class PeerQuestions implements AutoCloseable {
   }
 
   /**
-   * @param isClosed whether the node has closed for this question, and so waits for a leader
+   * A leader answers for itself. Its successor is asked again once it has closed.
+   *
+   * @param open null if the node has closed for this question, and so waits for a leader
    */
-  Event.Consent consent(SetAsideReason reason, List<NodeAddress> nodes, boolean isClosed)
+  Event.Consent consent(SetAsideReason reason, List<NodeAddress> nodes, @Nullable Replication open)
       throws IOException, InterruptedException {
     Path root = directory.notes();
     Optional<String> objection =
@@ -71,9 +75,13 @@ final class PeerQuestions implements AutoCloseable {
     if (objection.isEmpty()) {
       objection = SetAside.obstacle(root);
     }
-    return new Event.Consent(
-        reason,
-        objection.isPresent() ? objection : leaderObjection(reason, others(nodes), isClosed));
+    if (objection.isEmpty() && open != null && open.leadership().standing().ready()) {
+      Membership.Repairs own = open.membership().repairs().orElseThrow();
+      objection = own.objectionToSetAside(config.node().id(), reason.requested());
+    } else if (objection.isEmpty()) {
+      objection = leaderObjection(reason, others(nodes), open == null);
+    }
+    return new Event.Consent(reason, objection);
   }
 
   private Optional<String> leaderObjection(

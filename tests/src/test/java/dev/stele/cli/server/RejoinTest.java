@@ -78,6 +78,29 @@ final class RejoinTest {
   }
 
   @Test
+  void aRunningLeaderRejoinsOnRequest() throws Exception {
+    start(3, Map.of());
+    int leader = cluster.awaitLeader(TIMEOUT);
+
+    assertThat(stele("cluster", "rejoin", data(leader).toString()))
+        .contains("has set its data aside")
+        .endsWith("exit code 0");
+
+    awaitRepaired(leader);
+  }
+
+  @Test
+  void theOnlyVoterKeepsItsDataAndSaysWhy() throws Exception {
+    start(1, Map.of());
+
+    assertThat(stele("cluster", "rejoin", data(0).toString()))
+        .contains("keeps its data", "only 0 of 1 voters")
+        .endsWith("exit code 3");
+
+    assertHasTheData(0);
+  }
+
+  @Test
   void twoOfFiveRejoinFromSnapshotsAndALearnerStaysALearner() throws Exception {
     start(
         5,
