@@ -5,8 +5,10 @@ import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.peer.PeerMonitor;
+import dev.stele.server.peer.PeerProbe;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
+import dev.stele.server.request.LeaderLink;
 import dev.stele.server.request.Readiness;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
@@ -116,6 +118,7 @@ public final class ApiServer implements AutoCloseable {
             .every(DIAGNOSTICS_EVERY, services.relays::retainLog)
             .every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep)
             .every(PeerMonitor.TICK, peers::tick)
+            .every(PeerMonitor.TICK, () -> probeLeader(context))
             .start(loops.timer());
   }
 
@@ -157,6 +160,12 @@ public final class ApiServer implements AutoCloseable {
   /** A call needs both directions: one for the request, and one for the answer. */
   private static boolean connected(Network network, String self, String peer) {
     return network.delivers(peer, self) && network.delivers(self, peer);
+  }
+
+  private void probeLeader(ServerContext context) {
+    readiness
+        .link()
+        .tick(leader -> PeerProbe.send(context, services.peers, leader, LeaderLink.PROBE_TIMEOUT));
   }
 
   private void sweepWatchers(WatcherRegistry named) {

@@ -60,12 +60,12 @@ enum Problem {
   LINK_DOWN(
       CRITICAL,
       "Calls between running nodes fail: %s",
-      "Check firewalls and routes for the API and Raft ports, in both directions.",
+      "Correct the secret or certificate if the evidence names one. Otherwise check addresses, firewalls and routes.",
       "troubleshoot.md#cut-link"),
   NOT_READY(
       CRITICAL,
       "The readiness check fails on %s",
-      "Wait if the node has just started. Otherwise check its log, disk and Raft port.",
+      "Wait if the node has just started. Otherwise check its log, disk and links to the leader.",
       "troubleshoot.md#replication-lag"),
   FOREIGN_PEER(
       CRITICAL,

@@ -4,6 +4,7 @@ package dev.stele.server.request;
 import dev.stele.server.lifecycle.State;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.Relay;
 import dev.stele.tls.TlsContext;
@@ -17,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reports whether this node is ready to serve. After a start, it is ready once it has its place in
  * the committed configuration, and has applied everything that was acknowledged before. It then
- * stays ready while it hears from a leader and applies committed entries within a second. The lag
- * is measured in time, not entries, because an entry has from one to hundreds of commands. A node
- * whose state may be wrong, or whose {@link dev.stele.server.port.Health} has a problem, is not
- * ready.
+ * stays ready while it hears from a leader, can call it, and applies committed entries within a
+ * second. The lag is measured in time, not entries, because an entry has from one to hundreds of
+ * commands. A node whose state may be wrong, or whose {@link dev.stele.server.port.Health} has a
+ * problem, is not ready.
  *
  * <p>Thread-safe; never blocks.
  */
@@ -35,6 +36,7 @@ public final class Readiness {
   private static final Duration ASK = Duration.ofSeconds(2);
 
   private final ServerContext context;
+  private final LeaderLink link;
   private @Nullable CompletableFuture<ReadIndex.Admission> catchUpRead;
   private boolean caughtUp;
   private volatile boolean stopping;
@@ -46,6 +48,19 @@ public final class Readiness {
 
   public Readiness(ServerContext context) {
     this.context = context;
+    this.link = new LeaderLink(this::heardLeader, context.ticker());
+  }
+
+  public LeaderLink link() {
+    return link;
+  }
+
+  /** A relay stays ready while it is cut off. */
+  private Optional<NodeAddress> heardLeader() {
+    return context.membership().relay().isEmpty()
+            && context.leadership().standing().contactAgeMillis() <= MAX_CONTACT_AGE.toMillis()
+        ? context.otherLeader()
+        : Optional.empty();
   }
 
   /** The node is stopping. Load balancers should know it before their calls are refused. */
@@ -92,6 +107,10 @@ public final class Readiness {
     }
     if (standing.role() == Leadership.Role.LEADER && !standing.ready()) {
       return Optional.of("is the leader, but has not applied an entry of its own term yet");
+    }
+    Optional<String> cut = link.problem();
+    if (cut.isPresent()) {
+      return cut;
     }
     long now = context.ticker().nanos();
     if (!hasCaughtUp(now)) {

@@ -226,6 +226,47 @@ final class ForwardTest {
     }
   }
 
+  /** The proof of a node is valid only at the node that it was made for. */
+  private TestNode followerWithWrongAddress() throws IOException {
+    NodeAddress wrong = new NodeAddress("n3", leader.address().api(), "127.0.0.1:2");
+    TestNode node = TestNode.formed("n4", wrong, leader.address());
+    node.standing = TestNode.following(Optional.of("n3"));
+    return node;
+  }
+
+  @Test
+  void aFailedPeerAuthenticationIsNotBlamedOnTheClient() throws IOException {
+    try (TestNode node = followerWithWrongAddress()) {
+      Refused refused = Refused.by(() -> node.facts().put(put("desired/a").build()));
+
+      assertThat(refused.status().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+      assertThat(refused.status().getDescription()).contains("wrong cluster secret");
+      assertThat(refused.reason()).isEqualTo(Reason.NO_QUORUM);
+      assertThat(refused.metadata("mayHaveHappened")).isEqualTo("false");
+    }
+  }
+
+  @Test
+  void anIdleFollowerIsNotReadyWhileItCannotCallTheLeader() throws IOException {
+    try (TestNode node = followerWithWrongAddress()) {
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .untilAsserted(
+              () ->
+                  assertThat(obstacleASecondLater(node))
+                      .contains("leader n3", "wrong cluster secret"));
+
+      node.standing = TestNode.following(Optional.of("n1"));
+
+      await().atMost(Duration.ofSeconds(30)).until(() -> obstacleASecondLater(node).isEmpty());
+    }
+  }
+
+  private static String obstacleASecondLater(TestNode node) {
+    node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(1));
+    return node.server().readiness().obstacle().orElse("");
+  }
+
   @Test
   void lostResponseYieldsUnknownOutcome() {
     leader.log =

@@ -16,6 +16,7 @@ import dev.stele.server.transport.Connection;
 import dev.stele.server.transport.TlsAcceptor;
 import dev.stele.server.transport.call.TokenCallers.Check;
 import io.grpc.Metadata;
+import io.grpc.Status;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -23,6 +24,11 @@ import java.util.function.Supplier;
 
 /** Finds out who makes a call. Thread-safe. */
 public final class Authentication {
+  // Peers of other releases recognize these texts: see refusesPeer.
+  private static final String WRONG_SECRET =
+      "peer authentication failed: wrong cluster secret or node id";
+  private static final String WRONG_CERTIFICATE = ", but the caller claims to be node ";
+
   private final PeerIdentity identity;
   private final Supplier<Optional<NodeAddress>> waiting;
   private final Predicate<String> hears;
@@ -45,6 +51,26 @@ public final class Authentication {
     this.hears = hears;
     this.tokens = tokens;
     this.revocations = revocations;
+  }
+
+  /**
+   * Whether {@code status} refuses the node {@code id} itself, and not the client whose call it has
+   * forwarded. Both have the same reasons, so only the text differs.
+   */
+  static boolean refusesPeer(Status status, String id) {
+    String text = String.valueOf(status.getDescription());
+    return switch (status.getCode()) {
+      case UNAUTHENTICATED ->
+          text.equals(WRONG_SECRET)
+              || text.equals(TlsAcceptor.ONLY_TLS)
+              || text.endsWith(WRONG_CERTIFICATE + id);
+      case PERMISSION_DENIED -> text.startsWith(denied(id));
+      default -> false;
+    };
+  }
+
+  private static String denied(String id) {
+    return "node " + id + " was refused: ";
   }
 
   CompletableFuture<Optional<Failure>> requireTls(InboundCall call) {
@@ -103,15 +129,13 @@ public final class Authentication {
     Connection connection = call.connection();
     Optional<String> peer = peer(connection, call.headers());
     if (peer.isEmpty()) {
-      return refuse(
-          Reason.UNAUTHENTICATED, "peer authentication failed: wrong cluster secret or node id");
+      return refuse(Reason.UNAUTHENTICATED, WRONG_SECRET);
     }
     String id = peer.get();
     if (!connection.mayBe(id)) {
       return refuse(
           Reason.UNAUTHENTICATED,
-          "the certificate is for %s, but the caller claims to be node %s"
-              .formatted(connection.client().caller().name(), id));
+          "the certificate is for " + connection.client().caller().name() + WRONG_CERTIFICATE + id);
     }
     if (!hears.test(id)) {
       // The link is cut: no response is sent, and the call times out.
@@ -142,7 +166,7 @@ public final class Authentication {
             : revocations.denial(call.connection(), node);
     if (denial.isPresent()) {
       revocations.closeIfDenied(call.connection());
-      return refuse(Reason.FORBIDDEN, "node " + id + " was refused: " + denial.get());
+      return refuse(Reason.FORBIDDEN, denied(id) + denial.get());
     }
     call.source(ofPeer(call, id, node));
     return PASSED;

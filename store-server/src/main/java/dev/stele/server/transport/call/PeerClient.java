@@ -262,6 +262,7 @@ public final class PeerClient implements AutoCloseable {
               ForwardedCall<R> forwarded =
                   new ForwardedCall<>(
                       call,
+                      identity.memberId(),
                       result -> {
                         if (result instanceof Forwarded.NotSent) {
                           reconnect(connection);
@@ -436,9 +437,11 @@ public final class PeerClient implements AutoCloseable {
     private byte @Nullable [] response;
     private volatile boolean sent;
     private final Call call;
+    private final String self;
 
-    ForwardedCall(Call call, Consumer<Forwarded<R>> ended) {
+    ForwardedCall(Call call, String self, Consumer<Forwarded<R>> ended) {
       this.call = call;
+      this.self = self;
       this.ended = ended;
     }
 
@@ -478,11 +481,18 @@ public final class PeerClient implements AutoCloseable {
       if (status.isOk() && response != null) {
         return new Forwarded.Answered<>(new CallResult.Passed<>(Bytes.wrap(response)));
       }
+      if (Authentication.refusesPeer(status, self)) {
+        return unavailable(
+            "the leader refuses %s, which forwarded the call: %s"
+                .formatted(self, status.getDescription()));
+      }
       if (trailers.containsKey(StatusMapping.REASON)) {
         return new Forwarded.Answered<>(new PeerFailure<>(status, callTrailers(trailers)));
       }
       if (status.getCode() == Status.Code.UNIMPLEMENTED) {
-        return new Forwarded.Answered<>(olderLeader());
+        return unavailable(
+            "the leader runs an older release, which does not support this method: upgrade every"
+                + " node first");
       }
       if (!sent) {
         return new Forwarded.NotSent<>("the leader is unreachable: " + describe(status));
@@ -497,17 +507,11 @@ public final class PeerClient implements AutoCloseable {
           new CallResult.Failed<>(late ? unknown.afterDeadline() : unknown));
     }
 
-    /**
-     * During an upgrade, the leader may not support the method yet. The call had no effect, and the
-     * next leader may support it.
-     */
-    private static <R> CallResult<R> olderLeader() {
-      Failure failure =
-          Failure.of(
-              Reason.NO_QUORUM,
-              "the leader runs an older release, which does not support this method: upgrade every"
-                  + " node first");
-      return new PeerFailure<>(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    /** The call had no effect, and another node or the next leader may serve it. */
+    private Forwarded<R> unavailable(String why) {
+      Failure failure = Failure.of(Reason.NO_QUORUM, why);
+      return new Forwarded.Answered<>(
+          new PeerFailure<>(StatusMapping.status(failure), StatusMapping.trailers(failure)));
     }
 
     /** Leaves out the trailers that belong to the connection between the nodes. */
