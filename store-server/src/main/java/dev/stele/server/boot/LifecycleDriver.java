@@ -3,6 +3,7 @@ package dev.stele.server.boot;
 
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.Marker;
+import dev.stele.server.common.RejoinRequest;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.ConsensusNode;
 import dev.stele.server.consensus.Founders;
@@ -20,6 +21,7 @@ import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -132,13 +134,13 @@ final class LifecycleDriver implements Lifecycle {
   private void open() throws IOException, InterruptedException {
     // An empty directory has nothing to set aside.
     boolean hasData = !config.relay().isOn() && Marker.NODE.exists(directory.notes());
-    report(
-        new Event.Started(hasData && request.isOpen(), hasData ? savedDamage() : Optional.empty()));
+    boolean isRequested = hasData && request.accept();
+    report(new Event.Started(isRequested, hasData ? savedDamage() : Optional.empty()));
     while (!node.isOpen()) {
       Effect effect = Objects.requireNonNull(current.nextEffect(), "the lifecycle is stuck");
       if (effect instanceof Effect.Exit exit) {
         throw switch (exit.cause()) {
-          case REMOVED -> removedBefore();
+          case REMOVED -> removedBefore(directory.notes(), config.node().id());
           case CANNOT_OPEN -> Objects.requireNonNull(failure);
           case EXCHANGED -> exchange();
         };
@@ -147,12 +149,12 @@ final class LifecycleDriver implements Lifecycle {
     }
   }
 
-  private StartException removedBefore() {
+  static StartException removedBefore(Path directory, String node) {
     return new DataDirectoryException(
         ("%s belongs to node %s, which was removed from the cluster and must not vote"
                 + " again. To bring this machine back, give it a new node.id and an empty"
                 + " node.data-dir, set cluster.join: true, and add it with 'stele cluster add'.")
-            .formatted(directory.notes(), config.node().id()));
+            .formatted(directory, node));
   }
 
   /**
@@ -295,8 +297,7 @@ final class LifecycleDriver implements Lifecycle {
     if (keepsData()) {
       current.keep(SetAside.kept(directory.notes()));
     }
-    if (!config.relay().isOn() && request.isOpen()) {
-      request.accept();
+    if (!config.relay().isOn() && request.accept()) {
       report(new Event.RejoinRequested());
     }
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.common.Marker;
+import dev.stele.server.common.RejoinRequest;
 import dev.stele.server.consensus.Founders;
 import dev.stele.server.lifecycle.Belonging;
 import java.io.IOException;
@@ -44,11 +45,11 @@ final class DataDirectoryTest {
   @Test
   void aRequestToRejoinCountsAlthoughTheNodeCannotReadIt() throws IOException {
     open().close();
-    RejoinRequest request = RejoinRequest.make(data);
+    RejoinRequest request = new RejoinRequest(data);
+    request.make();
     Files.setPosixFilePermissions(data.resolve("REJOIN"), Set.of());
 
-    assertThat(request.isOpen()).isTrue();
-    request.accept();
+    assertThat(request.accept()).isTrue();
     assertThat(request.state()).isEqualTo(RejoinRequest.State.ACCEPTED);
   }
 

@@ -5,8 +5,9 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.OutputCommand;
-import dev.stele.server.boot.RejoinRequest;
-import dev.stele.server.boot.RejoinRequest.State;
+import dev.stele.server.boot.RejoinTarget;
+import dev.stele.server.common.RejoinRequest;
+import dev.stele.server.common.RejoinRequest.State;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +39,10 @@ public final class RejoinCommand extends OutputCommand {
   public Integer call() throws IOException, InterruptedException {
     Path given = terminal().resolve(directory);
     Path ofEtcd = given.resolve("member").resolve("stele");
-    RejoinRequest request = RejoinRequest.make(Files.isDirectory(ofEtcd) ? ofEtcd : given);
+    Path data = Files.isDirectory(ofEtcd) ? ofEtcd : given;
+    RejoinTarget.check(data);
+    RejoinRequest request = new RejoinRequest(data);
+    request.make();
     long began = System.nanoTime();
     while (true) {
       State state = request.state();
@@ -51,6 +55,16 @@ public final class RejoinCommand extends OutputCommand {
             true, "the node has set its data aside. It is ready again once it has rejoined");
       }
       if (state == State.WAITING && waited.compareTo(ACCEPT_TIMEOUT) > 0) {
+        if (RejoinTarget.isInUse(data)) {
+          // Otherwise the node would give up its data whenever it resumes.
+          request.withdraw();
+          throw CliException.fileUnavailable(
+                  "a process has locked %s, but did not accept the request within %s s, so it is withdrawn"
+                      .formatted(data, ACCEPT_TIMEOUT.toSeconds()))
+              .withAdvice(
+                  "The node may be paused, hung or still starting. Run the command again once it"
+                      + " responds, or after you have stopped it.");
+        }
         return report(
             false,
             "no running node has accepted the request. Start the node, and it will act on it");

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.boot;
+package dev.stele.server.common;
 
-import dev.stele.server.common.Marker;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
@@ -28,24 +26,16 @@ public final class RejoinRequest {
 
   private final Path directory;
 
-  RejoinRequest(Path directory) {
+  public RejoinRequest(Path directory) {
     this.directory = directory;
   }
 
-  /**
-   * Makes a request.
-   *
-   * @throws DataDirectoryException if {@code directory} has no node's data
-   */
-  public static RejoinRequest make(Path directory) throws IOException {
-    if (Files.notExists(directory.resolve(DataMarker.FILE))) {
-      throw new DataDirectoryException(
-          "%s has no %s, so it is not a node's data directory. A node without data rejoins when it starts."
-              .formatted(directory, DataMarker.FILE));
-    }
-    RejoinRequest request = new RejoinRequest(directory);
-    request.write("");
-    return request;
+  public void make() throws IOException {
+    write("");
+  }
+
+  public void withdraw() throws IOException {
+    Marker.REJOIN.delete(directory);
   }
 
   public State state() throws IOException {
@@ -61,20 +51,20 @@ public final class RejoinRequest {
   /** Removes a refused request, and returns the node's reason. */
   public String takeRefusal() throws IOException {
     String text = read().orElse("");
-    Marker.REJOIN.delete(directory);
+    withdraw();
     return text.replaceFirst(REFUSED, "").strip();
   }
 
-  /** Whether the node should act on it. */
-  boolean isOpen() throws IOException {
-    return read().filter(text -> !text.startsWith(REFUSED)).isPresent();
+  /** Returns whether there is a request for the node to act on. */
+  public boolean accept() throws IOException {
+    State state = state();
+    if (state == State.WAITING) {
+      write(ACCEPTED);
+    }
+    return state == State.WAITING || state == State.ACCEPTED;
   }
 
-  void accept() throws IOException {
-    write(ACCEPTED);
-  }
-
-  void refuse(String why) throws IOException {
+  public void refuse(String why) throws IOException {
     write(REFUSED + why + "\n");
   }
 
