@@ -190,7 +190,13 @@ public sealed interface State {
       implements State {
     @Override
     public Optional<String> obstacle() {
-      return Optional.of("this node has lost its data, and " + progress());
+      // A leader calls every silent member, so a node that gets no call may never have been one.
+      return Optional.of(
+          added || follows || repairObstacle != null
+              ? "this node has lost its data, and " + progress()
+              : "this node is not a member, or has lost its data. A new node needs `stele cluster"
+                  + " add`. For a member: "
+                  + progress());
     }
 
     private String progress() {
@@ -201,10 +207,9 @@ public sealed interface State {
         return "is catching up";
       }
       if (repairObstacle == null) {
-        return "waits for a leader to repair it. That needs a quorum of the other voters: if they"
+        return "it waits for a leader to repair it. That needs a quorum of the other voters: if they"
             + " are lost, see docs/operations/disaster-recovery.md. A leader of release 0.4.0 or"
-            + " earlier repairs no node: upgrade the cluster, or replace this node under a new id."
-            + " A node that is not a member needs `stele cluster add`";
+            + " earlier repairs no node: upgrade the cluster, or replace this node under a new id";
       }
       return repairObstacle.isEmpty() ? "the leader is repairing it" : repairObstacle;
     }
