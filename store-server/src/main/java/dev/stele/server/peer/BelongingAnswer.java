@@ -6,6 +6,7 @@ import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.Event;
+import dev.stele.server.lifecycle.Founding;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.PeerQueries;
@@ -62,7 +63,11 @@ final class BelongingAnswer {
             : Optional.of(
                 lifecycle.stranger(
                     caller, context.node(caller).isPresent(), request.getAwaitsFounder()));
-    lifecycle.report(new Event.Called(caller, obstacle, stranger));
+    Event.Called called = new Event.Called(caller, obstacle, stranger);
+    lifecycle.report(called);
+    if (context.nodes().size() == 1) {
+      Founding.whenAlone(called).map(Event.DamageFound::new).ifPresent(lifecycle::report);
+    }
   }
 
   private boolean isSameHistory(BelongingRequest request) {

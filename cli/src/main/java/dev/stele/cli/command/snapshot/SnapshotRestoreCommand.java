@@ -14,6 +14,7 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Epochs;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.RevisionScale;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.snapshot.Identities;
@@ -189,8 +190,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
   private static String text(StoreConfig node, Restored restored) {
     return String.format(
         Locale.ROOT,
-        "restored %,d facts into %s, for node %s of cluster %s%n%s; %s; state %s%n%sRestore the same file on the other"
-            + " nodes, then start them all.%n",
+        "restored %,d facts into %s, for node %s of cluster %s%n%s; %s; state %s%n%s%s%n",
         restored.summary().facts(),
         node.node().dataDir(),
         node.node().id(),
@@ -200,7 +200,20 @@ public final class SnapshotRestoreCommand extends OutputCommand {
             ? "leases kept"
             : String.format(Locale.ROOT, "leases ended: %,d", restored.leases()),
         hash(restored),
-        permissions(node, restored).map(line -> line + System.lineSeparator()).orElse(""));
+        permissions(node, restored).map(line -> line + System.lineSeparator()).orElse(""),
+        voters(node));
+  }
+
+  private static String voters(StoreConfig node) {
+    List<String> ids = node.cluster().nodes().stream().map(NodeAddress::id).sorted().toList();
+    return "voters: "
+        + String.join(", ", ids)
+        + System.lineSeparator()
+        + (ids.size() == 1
+            ? "This node will be a cluster by itself. If it should have peers, list them in"
+                + " cluster.nodes before you start it."
+            : "Stop the other nodes, and restore the same file with the same voters there. Then"
+                + " start them all.");
   }
 
   static String beginning(Restored restored) {

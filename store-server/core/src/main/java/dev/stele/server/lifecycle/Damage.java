@@ -16,7 +16,7 @@ public record Damage(String cause) {
         "this data is obsolete",
         "Check that the right volume is mounted, or run 'stele cluster rejoin' on the directory."),
 
-    /** The node has founded a cluster beside an older one that lists it. */
+    /** The node has a cluster of its own, beside another one that lists it. */
     SECOND_CLUSTER(
         "this node has formed a new cluster",
         "Keep the data directories of both clusters, and choose the cluster that continues."),
@@ -45,6 +45,13 @@ public record Damage(String cause) {
     }
   }
 
+  private static final String CHOICE =
+      "Nothing was deleted. To keep the other cluster's data, stop this node, move its data"
+          + " directory away, and start it with cluster.join: true. To keep this node's data, stop"
+          + " the other cluster's nodes and move their data away, delete the file CORRUPT in this"
+          + " node's directory, and restart it"
+          + " (docs/operations/change-the-cluster.md#two-clusters-list-one-node)";
+
   static final Damage OBSOLETE =
       new Damage(
           Kind.OBSOLETE.phrase
@@ -56,8 +63,19 @@ public record Damage(String cause) {
         Kind.SECOND_CLUSTER.phrase
             + ", but an older one lists it as a member, as "
             + caller
-            + " reports. To rejoin that one, stop the node, move its data directory away, and start"
-            + " it with cluster.join: true (docs/operations/disaster-recovery.md#two-histories)");
+            + " reports. "
+            + CHOICE);
+  }
+
+  /** This node is its cluster's only member, and cannot tell which of the two is older. */
+  public static Damage claimed(String leader) {
+    return new Damage(
+        leader
+            + " leads another cluster that lists this node as a member. Either "
+            + Kind.SECOND_CLUSTER.phrase
+            + " by itself, or the others have formed one without it: their cluster.nodes differed"
+            + " at the first start or restore. "
+            + CHOICE);
   }
 
   /**

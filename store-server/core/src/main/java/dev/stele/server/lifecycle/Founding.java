@@ -178,4 +178,17 @@ public record Founding(LifecycleSettings settings) {
         .filter(it -> it.recently() || call.repairObstacle().isPresent())
         .isPresent();
   }
+
+  /**
+   * What the call means for a node that is its cluster's only member. Such a node calls nobody, so
+   * the other cluster never learns of it, and this one must stop even if it is the older one.
+   *
+   * <p>Only a leader counts, because a caller without a quorum acknowledges no writes. A restored
+   * node continues: its operator has chosen it.
+   */
+  public static Optional<Damage> whenAlone(Called call) {
+    return call.stranger()
+        .filter(it -> it.founded() && call.repairObstacle().isPresent())
+        .map(any -> Damage.claimed(call.caller()));
+  }
 }

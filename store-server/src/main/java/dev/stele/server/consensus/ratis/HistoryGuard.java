@@ -11,12 +11,14 @@ import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -32,6 +34,9 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   /** A refused peer calls again within this time, unless it was stopped. */
   static final Duration FOREIGN_FOR = Duration.ofSeconds(60);
 
+  /** A leader that is running calls a member within this time of that member's start. */
+  static final Duration CALLED_WITHIN = Duration.ofSeconds(10);
+
   /** Carries the cluster id in Ratis's addresses. Ratis and earlier releases ignore the field. */
   private static final int CLUSTER_FIELD = 1000;
 
@@ -39,11 +44,12 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
 
   private final Supplier<Optional<ClusterIdentity>> identity;
   private final Supplier<LogPosition> applied;
-  private final LongSupplier term;
+  private final OwnRaft raft;
   private final long restoredTerm;
   private final Ticker ticker;
   private final Lifecycle lifecycle;
-  private final BooleanSupplier isAlone;
+  private final InstantSource clock;
+  private volatile long checkedLeaderTerm = -1;
   private volatile @Nullable Damage divergence;
   private volatile Known known;
   private volatile @Nullable Refusal refusal;
@@ -57,26 +63,30 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   private record Refusal(String why, long nanos) {}
 
   /**
-   * @param noted the cluster id that is known before the store has an identity
-   * @param term this node's current term
-   * @param restoredTerm see {@link RestoredLog#firstTerm}
    * @param isAlone whether the configuration has no other node
+   */
+  record OwnRaft(
+      LongSupplier term, LongSupplier lastIndex, BooleanSupplier leads, BooleanSupplier isAlone) {}
+
+  /**
+   * @param noted the cluster id that is known before the store has an identity
+   * @param restoredTerm see {@link RestoredLog#firstTerm}
    */
   HistoryGuard(
       Supplier<Optional<ClusterIdentity>> identity,
       Optional<String> noted,
       Supplier<LogPosition> applied,
-      LongSupplier term,
+      OwnRaft raft,
       long restoredTerm,
       Lifecycle lifecycle,
-      BooleanSupplier isAlone,
+      InstantSource clock,
       Ticker ticker) {
     this.lifecycle = lifecycle;
-    this.isAlone = isAlone;
+    this.clock = clock;
     this.identity = identity;
     this.known = new Known(ByteString.copyFromUtf8(noted.orElse("")), List.of());
     this.applied = applied;
-    this.term = term;
+    this.raft = raft;
     this.restoredTerm = restoredTerm;
     this.ticker = ticker;
   }
@@ -117,7 +127,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   private void requireSameCluster(RaftRpcRequestProto addresses) throws IOException {
     UnknownFieldSet fields = addresses.getUnknownFields();
     List<ByteString> cluster = fields.getField(CLUSTER_FIELD).getLengthDelimitedList();
-    List<Long> epoch = fields.getField(EPOCH_FIELD).getVarintList();
+    List<Long> epoch = epoch(addresses);
     Known own = known();
     if (!cluster.isEmpty() && !own.cluster().isEmpty() && !own.cluster().equals(cluster.get(0))) {
       throw refuse(
@@ -178,7 +188,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
    */
   @Override
   public void misaddressed(String peer) {
-    if (isAlone.getAsBoolean()) {
+    if (raft.isAlone().getAsBoolean()) {
       lifecycle.report(
           new Event.Called(
               peer, Optional.empty(), Optional.of(lifecycle.stranger(peer, false, false))));
@@ -190,10 +200,19 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
    */
   @Override
   public void check(AppendEntriesRequestProto request) throws IOException {
+    if (restoredTerm > 0 && divergence == null && isClaimed(request)) {
+      divergence = Damage.claimed(request.getServerRequest().getRequestorId().toStringUtf8());
+      lifecycle.report(new Event.DamageFound(divergence));
+    }
     requireSameCluster(request.getServerRequest());
     // In this order: only a leader of this term or a later one must have what is applied.
     LogPosition own = applied.get();
-    if (divergence == null && own.index() >= 0 && request.getLeaderTerm() >= term.getAsLong()) {
+    if (restoredTerm > 0) {
+      requireSameRestore(request, own);
+    }
+    if (divergence == null
+        && own.index() >= 0
+        && request.getLeaderTerm() >= raft.term().getAsLong()) {
       if (request.hasPreviousLog()) {
         compare(
             request, own, request.getPreviousLog().getTerm(), request.getPreviousLog().getIndex());
@@ -207,6 +226,68 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
       lifecycle.report(new Event.DamageFound(found));
       throw new IOException(found.cause());
     }
+  }
+
+  /**
+   * Whether this node was restored as a cluster by itself, and a quorum that lists it from the same
+   * file. Nodes of an earlier restore that come back later do not count.
+   */
+  private boolean isClaimed(AppendEntriesRequestProto request) {
+    if (!raft.leads().getAsBoolean() || !raft.isAlone().getAsBoolean()) {
+      return false;
+    }
+    List<Long> theirs = epoch(request.getServerRequest());
+    List<Long> ours = known().epoch();
+    if (theirs.isEmpty() || ours.isEmpty()) {
+      return false;
+    }
+    long own = ours.get(0);
+    if (theirs.get(0) == own) {
+      // Both began in one second. Different terms show as a conflict of the logs.
+      return request.getLeaderTerm() == raft.term().getAsLong();
+    }
+    return theirs.get(0) > own
+        || Math.abs(clock.instant().getEpochSecond() - own) <= CALLED_WITHIN.toSeconds();
+  }
+
+  private static List<Long> epoch(RaftRpcRequestProto addresses) {
+    return addresses.getUnknownFields().getField(EPOCH_FIELD).getVarintList();
+  }
+
+  /**
+   * Tells a late node of a restore from a member that was restored again. The leader knows that the
+   * latter has committed entries, and following that leader would undo the restore.
+   */
+  private void requireSameRestore(AppendEntriesRequestProto request, LogPosition own)
+      throws IOException {
+    RaftRpcRequestProto addresses = request.getServerRequest();
+    if (own.term() != RestoredLog.STATE_TERM) {
+      // A later restore's leader would take the response for this node's commit index in its log.
+      if (request.getEntriesCount() == 0
+          && request.getPreviousLog().getTerm() == RestoredLog.STATE_TERM
+          && addresses.getUnknownFields().hasField(CLUSTER_FIELD)
+          && epoch(addresses).isEmpty()
+          && !known().epoch().isEmpty()) {
+        throw new IOException("this node has an epoch, but the leader has not begun one");
+      }
+      return;
+    }
+    if (request.getLeaderTerm() == checkedLeaderTerm
+        || raft.lastIndex().getAsLong() > own.index()) {
+      return;
+    }
+    if (request.getCommitInfosCount() == 0) {
+      throw new IOException("this restored node waits for the leader's commit indexes");
+    }
+    for (CommitInfoProto member : request.getCommitInfosList()) {
+      if (member.getServer().getId().equals(addresses.getReplyId())
+          && member.getCommitIndex() > own.index()) {
+        throw refuse(
+            addresses,
+            "leads an earlier restore of the same file, in which this node has already run. To restore again, stop and restore the other nodes too. To return to the running cluster, start this node with an empty directory");
+      }
+    }
+    checkedLeaderTerm = request.getLeaderTerm();
   }
 
   /**

@@ -37,6 +37,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -205,10 +206,14 @@ public final class RatisNode {
         () -> store.meta().identity(),
         noted,
         store::applied,
-        () -> division().getInfo().getCurrentTerm(),
+        new HistoryGuard.OwnRaft(
+            () -> division().getInfo().getCurrentTerm(),
+            () -> division().getRaftLog().getNextIndex() - 1,
+            () -> division().getInfo().isLeader(),
+            () -> cluster().nodes().size() == 1),
         RestoredLog.firstTerm(settings.raftDirectory()),
         lifecycle,
-        () -> cluster().nodes().size() == 1,
+        InstantSource.system(),
         ticker);
   }
 

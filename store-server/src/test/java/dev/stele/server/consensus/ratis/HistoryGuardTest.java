@@ -11,11 +11,13 @@ import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.lifecycle.State;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -24,6 +26,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 final class HistoryGuardTest {
+  private static final long NOW = 1_800_000_000;
+
   private final List<Event> reported = new ArrayList<>();
   private final Lifecycle lifecycle =
       new Lifecycle() {
@@ -38,6 +42,8 @@ final class HistoryGuardTest {
         }
       };
   private final AtomicLong nanos = new AtomicLong();
+  private boolean isAlone;
+  private long unapplied;
 
   private HistoryGuard guard(LogPosition applied, long restoredTerm) {
     return guard("a", applied, restoredTerm);
@@ -52,10 +58,11 @@ final class HistoryGuardTest {
         () -> Optional.of(own),
         Optional.empty(),
         () -> applied,
-        () -> 6,
+        new HistoryGuard.OwnRaft(
+            () -> 6, () -> applied.index() + unapplied, () -> isAlone, () -> isAlone),
         restoredTerm,
         lifecycle,
-        () -> false,
+        () -> Instant.ofEpochSecond(NOW),
         nanos::get);
   }
 
@@ -126,6 +133,70 @@ final class HistoryGuardTest {
     assertThat(guard.foreignPeer()).isPresent();
     nanos.addAndGet(HistoryGuard.FOREIGN_FOR.toNanos());
     assertThat(guard.foreignPeer()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "true, 100, 50, true",
+    "true, 2, 50, true",
+    "true, 50, 50, true",
+    "true, 50, 100, false",
+    "false, 100, 50, false"
+  })
+  void nodeRestoredAloneStopsUnlessTheOtherLeaderIsOldAndCameBack(
+      boolean alone, long ownAge, long theirAge, boolean stops) {
+    isAlone = alone;
+    LogPosition applied = new LogPosition(6, 100);
+    RaftRpcRequestProto sent =
+        guard(new ClusterIdentity("a", NOW - theirAge), applied, 5)
+            .stamp(RaftRpcRequestProto.getDefaultInstance());
+    HistoryGuard guard = guard(new ClusterIdentity("a", NOW - ownAge), applied, 5);
+
+    assertThatThrownBy(
+            () -> guard.check(append(6, 6, 100).toBuilder().setServerRequest(sent).build()))
+        .isInstanceOf(IOException.class);
+
+    assertThat(reported.contains(new Event.DamageFound(Damage.claimed("")))).isEqualTo(stops);
+    assertThat(Damage.claimed("").kind()).isEqualTo(Damage.Kind.SECOND_CLUSTER);
+  }
+
+  @Test
+  void restoredNodeFollowsNoLeaderThatHasSeenItCommit() throws IOException {
+    HistoryGuard guard = guard(new LogPosition(1, 3), 500);
+    assertThatThrownBy(() -> guard.check(knowing(400, 9))).hasMessageContaining("already run");
+    assertThatThrownBy(() -> guard.check(append(400, 1, 3))).isInstanceOf(IOException.class);
+
+    guard.check(knowing(501, 3));
+    guard.check(append(501, 1, 3));
+    assertThat(reported).isEmpty();
+
+    // It has crashed before its store's first flush.
+    unapplied = 6;
+    guard(new LogPosition(1, 3), 500).check(knowing(501, 9));
+  }
+
+  @Test
+  void memberOfAnEarlierRestoreReportsNoCommitToALeaderWithoutAnEpoch() {
+    RaftRpcRequestProto sent =
+        new HistoryGuard(
+                Optional::empty,
+                Optional.of("a"),
+                () -> new LogPosition(1, 3),
+                new HistoryGuard.OwnRaft(() -> 9, () -> 4, () -> true, () -> false),
+                8,
+                lifecycle,
+                Instant::now,
+                nanos::get)
+            .stamp(RaftRpcRequestProto.getDefaultInstance());
+    HistoryGuard old = guard(new LogPosition(6, 100), 5);
+    assertThatThrownBy(() -> old.check(append(9, 1, 3).toBuilder().setServerRequest(sent).build()))
+        .hasMessageContaining("has not begun one");
+  }
+
+  private static AppendEntriesRequestProto knowing(long leaderTerm, long followerCommit) {
+    return append(leaderTerm, 1, 3).toBuilder()
+        .addCommitInfos(CommitInfoProto.newBuilder().setCommitIndex(followerCommit))
+        .build();
   }
 
   private static RequestVoteRequestProto vote(long lastTerm) {

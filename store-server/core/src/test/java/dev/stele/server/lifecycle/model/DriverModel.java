@@ -7,6 +7,7 @@ import dev.stele.server.lifecycle.Effect;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Event.Contact;
 import dev.stele.server.lifecycle.Event.Seat;
+import dev.stele.server.lifecycle.Founding;
 import dev.stele.server.lifecycle.LifecycleSettings;
 import dev.stele.server.lifecycle.NodeLifecycle;
 import dev.stele.server.lifecycle.RepairRules;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /**
  * Drives the real state machine of one node, as {@code LifecycleDriver} does, on a {@link Disk}.
@@ -360,7 +362,15 @@ final class DriverModel {
     if (isOld && other.raft().cluster() != node().raft().cluster() && other.raft().cluster() != 0) {
       world.note(Limit.OLD_RELEASE);
     }
-    new DriverModel(world, peer).report(new Event.Called(PEER, repairObstacle, stranger));
+    Event.Called called = new Event.Called(PEER, repairObstacle, stranger);
+    boolean isAlone =
+        IntStream.range(0, world.nodes.length)
+            .allMatch(at -> raft.config(peer).at(at).isListed() == (at == peer));
+    DriverModel driver = new DriverModel(world, peer);
+    driver.report(called);
+    if (isAlone) {
+      Founding.whenAlone(called).map(Event.DamageFound::new).ifPresent(driver::report);
+    }
   }
 
   private Event.Consent consent(SetAsideReason reason) {
