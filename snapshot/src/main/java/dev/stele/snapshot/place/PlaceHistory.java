@@ -91,7 +91,7 @@ final class PlaceHistory {
               last.get().name(),
               place));
     }
-    if (isRepeat && origin(taken) == Origin.OWN && !hasKindsOf(taken)) {
+    if (isRepeat && origin(taken) != Origin.USELESS && !hasKindsOf(taken)) {
       throw new IOException(
           "%s in %s may have other kinds, and was not replaced. Publish these kinds to another place"
               .formatted(taken.name(), place));
@@ -103,8 +103,16 @@ final class PlaceHistory {
 
   /** Records what later publishers cannot read in an encrypted snapshot. */
   private void recordHeader() throws IOException {
-    if (place.owner().filter(owner -> owner.clusterId().equals(clusterId)).isEmpty()) {
+    Optional<PublishedSnapshot> since =
+        place.owner().filter(owner -> owner.clusterId().equals(clusterId)).map(PlaceOwner::since);
+    if (since.isEmpty()) {
       place.own(new PlaceOwner(clusterId, taken));
+    } else if (taken.takenAt().isBefore(since.get().takenAt())) {
+      // A clock was wrong. The record must cover this snapshot, or it would never expire.
+      place.own(
+          new PlaceOwner(
+              clusterId,
+              new PublishedSnapshot(since.get().epoch(), since.get().revision(), taken.takenAt())));
     }
     boolean isRecorded =
         place
@@ -127,6 +135,11 @@ final class PlaceHistory {
   /** Whether the place already had this snapshot, as it does at a relay without its cluster. */
   boolean isRepeat() {
     return isRepeat;
+  }
+
+  /** The snapshots that retention counts: those of the published one's epoch. */
+  List<PublishedSnapshot> ofThisEpoch() throws IOException {
+    return place.list().stream().filter(one -> one.epoch() == taken.epoch()).toList();
   }
 
   private List<PublishedSnapshot> list() throws IOException {

@@ -432,7 +432,8 @@ public final class SnapshotPublisher {
       long started = nanoTime.getAsLong();
       Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>());
       try {
-        for (PublishedSnapshot old : retention.expired(place.list(), place.latest(), now)) {
+        for (PublishedSnapshot old :
+            retention.expired(history.ofThisEpoch(), place.latest(), now)) {
           if (nanoTime.getAsLong() - started > LONGEST.toNanos()
               || outcome.failures.size() == MAX_FAILURES) {
             break;

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** When a publisher publishes, and what it does when something is wrong. */
@@ -282,6 +283,24 @@ final class SnapshotPublisherTest {
         assertThat(place.list()).containsAll(before).hasSize(before.size() + 2);
       }
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false,0", "false,1", "true,0", "true,1"})
+  void retentionRecoversFromAClockThatWasFast(boolean isEncrypted, int laterEpoch)
+      throws Exception {
+    if (isEncrypted) {
+      encrypt();
+    }
+    pass(Duration.ofDays(365));
+    publishSeveral();
+    passed = Duration.ZERO;
+    epoch = laterEpoch;
+
+    publishSeveral();
+    assertThat(place.list().stream().filter(one -> one.epoch() == epoch))
+        .extracting(PublishedSnapshot::revision)
+        .containsExactly(108L, 107L);
   }
 
   /** A relay without its cluster gives every snapshot the same name. */
