@@ -196,7 +196,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
         node.node().id(),
         node.cluster().name(),
         beginning(restored),
-        restored.keptLeases()
+        restored.keptLeases() && restored.leases() == 0
             ? "leases kept"
             : String.format(Locale.ROOT, "leases ended: %,d", restored.leases()),
         hash(restored),
