@@ -22,6 +22,8 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
@@ -43,6 +45,12 @@ public final class DataDirectory implements AutoCloseable {
   static final String LIBRARIES = "native";
 
   static final String LOCK_FILE = "lock";
+
+  /**
+   * The channels that this process has locked, by file. Closing any other channel of such a file
+   * would release the lock, so it must not be opened again.
+   */
+  private static final Map<Object, FileChannel> LOCKED = new HashMap<>();
 
   private final Path root;
   private final FileChannel lock;
@@ -265,25 +273,44 @@ public final class DataDirectory implements AutoCloseable {
     return directory;
   }
 
+  /** Locks the directory until the result is closed. */
   static FileChannel lock(Path root) throws IOException {
+    Path file = root.resolve(LOCK_FILE);
+    synchronized (LOCKED) {
+      LOCKED.values().removeIf(channel -> !channel.isOpen());
+      if (Files.exists(file) && LOCKED.containsKey(identity(file))) {
+        throw inUse(root, String.valueOf(ProcessHandle.current().pid()));
+      }
+      return openAndLock(root, file);
+    }
+  }
+
+  private static Object identity(Path file) throws IOException {
+    Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
+    return key != null ? key : file.toRealPath();
+  }
+
+  private static DataDirectoryException inUse(Path root, String process) {
+    return new DataDirectoryException(
+        root
+            + " is in use by process "
+            + process
+            + ". Stop that process, or give this node its own node.data-dir.");
+  }
+
+  private static FileChannel openAndLock(Path root, Path file) throws IOException {
     FileChannel channel =
         FileChannel.open(
-            root.resolve(LOCK_FILE),
-            StandardOpenOption.CREATE,
-            StandardOpenOption.READ,
-            StandardOpenOption.WRITE);
+            file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
     try {
       FileLock held = tryLock(channel);
       if (held == null) {
-        throw new DataDirectoryException(
-            root
-                + " is in use by process "
-                + holder(channel)
-                + ". Stop that process, or give this node its own node.data-dir.");
+        throw inUse(root, holder(channel));
       }
       String pid = ProcessHandle.current().pid() + "\n";
       channel.truncate(0);
       channel.write(ByteBuffer.wrap(pid.getBytes(StandardCharsets.US_ASCII)), 0);
+      LOCKED.put(identity(file), channel);
       return channel;
     } catch (IOException | RuntimeException e) {
       channel.close();

@@ -17,6 +17,8 @@ import java.util.UUID;
 import org.assertj.core.api.AbstractThrowableAssert;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -60,6 +62,20 @@ final class DataDirectoryTest {
       refused().hasMessageContaining("is in use by process " + ProcessHandle.current().pid());
     }
     open().close();
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void refusedStartInTheSameProcessKeepsTheLock(@TempDir Path elsewhere) throws IOException {
+    Path link = Files.createSymbolicLink(elsewhere.resolve("link"), data);
+    try (DataDirectory unused = open()) {
+      refused();
+      assertThatThrownBy(() -> DataDirectory.discardIfAwaiting(link))
+          .hasMessageContaining("is in use");
+      Object inode = Files.getAttribute(data.resolve(DataDirectory.LOCK_FILE), "unix:ino");
+      assertThat(Files.readString(Path.of("/proc/locks")))
+          .containsPattern("WRITE +" + ProcessHandle.current().pid() + " \\S+:" + inode + " ");
+    }
   }
 
   @Test
