@@ -2,6 +2,7 @@
 package example.machines;
 
 import dev.stele.client.Calls;
+import dev.stele.client.ConnectionStatus;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.UnavailableException;
@@ -32,6 +33,9 @@ public class Application {
           Calls.await(store.facts().declare(Machine.Status.KIND, KindPolicy.json()));
           return;
         } catch (UnavailableException | OutcomeUnknownException noQuorum) {
+          if (Calls.await(store.connectionStatus()).state() == ConnectionStatus.State.CLOSED) {
+            throw new IllegalStateException("stopped before the cluster had a leader", noQuorum);
+          }
           LOG.info("waiting for the other instances: {}", noQuorum.getMessage());
         }
       }

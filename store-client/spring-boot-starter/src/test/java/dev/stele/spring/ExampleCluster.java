@@ -46,6 +46,7 @@ final class ExampleCluster implements AutoCloseable {
 
   /** Every write that any instance acknowledges meanwhile is reconciled in the end. */
   void survivesRestartsAndAKill() throws Exception {
+    stopsWhileItWaitsForTheOthers();
     for (int i = 0; i < SIZE; i++) {
       start(i);
     }
@@ -80,6 +81,16 @@ final class ExampleCluster implements AutoCloseable {
     assertThat(Files.readString(log(leader)))
         .doesNotContainPattern("INFO .*] o(rg)?[.]a(pache)?[.]r");
     System.out.println(acknowledged.size() + " acknowledged writes were reconciled");
+  }
+
+  private void stopsWhileItWaitsForTheOthers() throws Exception {
+    String waiting = "waiting for the other instances: ";
+    start(0);
+    await().atMost(TIMEOUT).until(() -> Files.readString(log(0)).contains(waiting));
+    processes[0].destroy();
+    assertThat(processes[0].waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+    assertThat(Files.readString(log(0))).doesNotContainPattern(waiting + ".*the client is closed");
+    Files.delete(log(0));
   }
 
   private void restartOnceExited(int instance) throws Exception {
