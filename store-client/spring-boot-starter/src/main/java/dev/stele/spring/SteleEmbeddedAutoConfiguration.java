@@ -3,8 +3,8 @@ package dev.stele.spring;
 
 import dev.stele.client.StoreClient;
 import dev.stele.server.boot.NodeMeters;
-import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.NodeTls;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -15,15 +15,18 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AbstractDependsOnBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.BindResult;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
@@ -55,6 +58,31 @@ public class SteleEmbeddedAutoConfiguration {
     }
   }
 
+  /** Spring Boot refuses to start if a health group names a missing component. */
+  static final class NodeHealthIsWanted extends AnyNestedCondition {
+    NodeHealthIsWanted() {
+      super(ConfigurationPhase.PARSE_CONFIGURATION);
+    }
+
+    @ConditionalOnExpression(SteleAutoConfiguration.HEALTH_ENABLED)
+    static final class Enabled {}
+
+    @Conditional(AGroupNamesTheNode.class)
+    static final class InAGroup {}
+  }
+
+  static final class AGroupNamesTheNode implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return Binder.get(context.getEnvironment())
+          .bind("management.endpoint.health.group", Bindable.mapOf(String.class, String.class))
+          .orElse(Map.of())
+          .values()
+          .stream()
+          .anyMatch(names -> names.contains("steleNode"));
+    }
+  }
+
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnMissingClass(SERVER)
   static class MissingDependency {
@@ -70,9 +98,7 @@ public class SteleEmbeddedAutoConfiguration {
   static class Node {
     @Bean
     SteleNode steleNode(SteleEmbeddedProperties properties) {
-      ConfigBuilder config = StoreConfig.builder().ports(7400);
-      properties.nodeSettings().forEach(config::set);
-      return new SteleNode(config.build(), properties.restart());
+      return new SteleNode(properties.nodeSettings(), properties.restart());
     }
 
     /** So that every client, also one of the application, closes while the node still runs. */
@@ -100,10 +126,31 @@ public class SteleEmbeddedAutoConfiguration {
           client.useProxy(false);
         }
         StoreConfig.Tls tls = config.tls();
-        if (properties.tls().ca() == null && !tls.cert().isEmpty()) {
+        if (properties.tls().ca() == null && usesNodeCertificate(tls, environment)) {
           client.tls(Path.of(tls.ca()), Path.of(tls.cert()), Path.of(tls.key()));
         }
       };
+    }
+
+    /**
+     * In the mode {@code allow}, only the operator knows whether all other nodes accept TLS yet,
+     * and whether the client needs the certificate as its identity.
+     */
+    private static boolean usesNodeCertificate(StoreConfig.Tls tls, Environment environment) {
+      if (tls.mode() != NodeTls.Mode.ALLOW) {
+        return !tls.cert().isEmpty();
+      }
+      String property = "stele.tls.use-node-certificate";
+      BindResult<Boolean> chosen = Binder.get(environment).bind(property, Boolean.class);
+      if (!chosen.isBound()) {
+        LoggerFactory.getLogger(SteleNode.class)
+            .warn(
+                "tls.mode is allow, but the Stele client uses only TLS, so it cannot reach a node"
+                    + " whose tls.mode is off. Set {}=false while there is such a node, and true"
+                    + " afterwards",
+                property);
+      }
+      return chosen.orElse(true);
     }
 
     private static SteleHealth health(SteleNode node) {
@@ -138,7 +185,7 @@ public class SteleEmbeddedAutoConfiguration {
 
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
-    @ConditionalOnExpression(SteleAutoConfiguration.HEALTH_ENABLED)
+    @Conditional(NodeHealthIsWanted.class)
     static class Boot3Health {
       @Bean
       @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
@@ -155,7 +202,7 @@ public class SteleEmbeddedAutoConfiguration {
 
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
-    @ConditionalOnExpression(SteleAutoConfiguration.HEALTH_ENABLED)
+    @Conditional(NodeHealthIsWanted.class)
     static class Boot4Health {
       @Bean
       @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")

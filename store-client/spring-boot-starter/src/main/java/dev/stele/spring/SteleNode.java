@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.Marker;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -18,7 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The application's embedded node. It starts before the client and stops after it, and restarts
- * after a fatal error, as a service manager would restart a server process. Thread-safe.
+ * after a fatal error, as a service manager would restart a server process. A restart on a data
+ * directory that has lost its data never forms a new cluster. Thread-safe.
  */
 public final class SteleNode implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
@@ -29,6 +36,7 @@ public final class SteleNode implements AutoCloseable {
   /** After a node has run for this long, the backoff starts over. */
   private static final Duration STABLE = Duration.ofMinutes(1);
 
+  private final Map<String, String> settings;
   private final StoreConfig config;
   private final List<Consumer<StoreServer>> observers = new ArrayList<>();
   private final CountDownLatch closed = new CountDownLatch(1);
@@ -36,9 +44,13 @@ public final class SteleNode implements AutoCloseable {
   private volatile @Nullable String restartFailure;
   private final AtomicInteger restarts = new AtomicInteger();
 
+  /** False for a founder that still waits for the others, and may do so again after a restart. */
+  private boolean hadCluster;
+
   /** Returns once the node listens. It does not wait for the other instances. */
-  SteleNode(StoreConfig config, boolean restart) {
-    this.config = config;
+  SteleNode(Map<String, String> settings, boolean restart) {
+    this.settings = settings;
+    config = builder().build();
     server = StoreServer.start(config);
     if (restart) {
       Thread keeper = new Thread(this::keepRunning, "stele-restart");
@@ -98,8 +110,8 @@ public final class SteleNode implements AutoCloseable {
       return;
     }
     try {
-      server = StoreServer.start(config);
-    } catch (RuntimeException | LinkageError e) {
+      server = StoreServer.start(hasLostData() ? joining() : config);
+    } catch (IOException | RuntimeException | LinkageError e) {
       restartFailure = "the node cannot restart: " + e.getMessage();
       LOG.error("cannot restart the embedded Stele node, and will try again", e);
       return;
@@ -108,6 +120,39 @@ public final class SteleNode implements AutoCloseable {
     restarts.incrementAndGet();
     LOG.warn("restarted the embedded Stele node after a fatal error");
     observers.forEach(observer -> observer.accept(server));
+  }
+
+  private boolean hasLostData() throws IOException {
+    Path directory = config.node().dataDir();
+    // Every start writes the marker.
+    boolean isEmpty = !Marker.NODE.exists(directory);
+    hadCluster |= isEmpty || server.revision() > 0;
+    return hadCluster && (isEmpty || DataDirectory.awaitsCluster(directory));
+  }
+
+  /** A configuration with which only an existing cluster can take the node in. */
+  private StoreConfig joining() {
+    if (config.cluster().join() || config.relay().isOn()) {
+      return config;
+    }
+    if (config.cluster().nodes().size() == 1) {
+      throw new IllegalStateException(
+          config.node().dataDir()
+              + " has lost its data, and the node would form a new, empty cluster. Put the data"
+              + " back, or stop the application and restore a backup. If the cluster has other"
+              + " members, restart the application with stele.embedded.settings.cluster.join=true");
+    }
+    LOG.warn(
+        "{} has lost its data, so the embedded Stele node restarts with cluster.join=true. It waits"
+            + " until the data is back or its cluster takes it in",
+        config.node().dataDir());
+    return builder().set("cluster.join", "true").build();
+  }
+
+  private ConfigBuilder builder() {
+    ConfigBuilder builder = StoreConfig.builder().ports(7400);
+    settings.forEach(builder::set);
+    return builder;
   }
 
   /** Transfers leadership, waits for requests in flight, and stops the node. */

@@ -12,6 +12,7 @@ import dev.stele.server.testing.FreePorts;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
@@ -24,7 +25,7 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
-/** {@code stele.embedded.*} with one node. SpringBootVersionsIT runs three. */
+/** {@code stele.embedded.*} with one node. EmbeddedClusterIT runs three. */
 final class EmbeddedNodeIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -111,6 +112,50 @@ final class EmbeddedNodeIT {
               last.set(node.server());
             });
     assertThat(last.get().whenStopped().toCompletableFuture().getNow(null)).isEmpty();
+  }
+
+  @Test
+  @Tag("integration")
+  void aNodeThatLosesItsDataWaitsUntilItIsBack() {
+    Path volume = data.resolve("volume");
+    node()
+        .withPropertyValues("stele.embedded.data-dir=" + volume)
+        .run(
+            context -> {
+              StoreClient client = context.getBean(StoreClient.class);
+              client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
+              SteleNode node = context.getBean(SteleNode.class);
+
+              Path away = Files.move(volume, data.resolve("away"));
+              await()
+                  .atMost(TIMEOUT)
+                  .until(
+                      () ->
+                          node.restarts() > 0
+                              || node.whyNotReady().orElse("").contains("has lost its data"));
+              assertThat(node.restarts()).isZero();
+
+              Files.move(away, volume);
+              await().atMost(TIMEOUT).until(() -> node.whyNotReady().isEmpty());
+              assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();
+            });
+  }
+
+  @Test
+  @Tag("integration")
+  void aHealthGroupKeepsTheNodesIndicator() {
+    ApplicationContextRunner off =
+        node().withPropertyValues("management.health.stele.enabled=false");
+    off.run(context -> assertThat(context).doesNotHaveBean(HealthIndicator.class));
+    for (String include :
+        new String[] {"include=readinessState,steleNode", "include[0]=steleNode"}) {
+      off.withPropertyValues("management.endpoint.health.group.readiness." + include)
+          .run(
+              context ->
+                  assertThat(context)
+                      .hasBean("steleNodeHealthIndicator")
+                      .doesNotHaveBean("steleHealthIndicator"));
+    }
   }
 
   private static Thread threadNamed(String name) {

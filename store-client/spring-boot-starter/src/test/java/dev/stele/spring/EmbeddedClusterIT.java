@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.DesiredState;
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.testing.FreePorts;
+import dev.stele.tls.CertificateIssuer;
+import dev.stele.tls.CertificateName;
+import dev.stele.tls.PemFiles;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+
+/** Three application contexts, each with an embedded node. */
+@Tag("integration")
+final class EmbeddedClusterIT {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final List<Integer> ALL = List.of(0, 1, 2);
+
+  @TempDir private Path data;
+
+  private final int firstPort = FreePorts.findRow(9);
+  private final Map<Integer, AnnotationConfigApplicationContext> instances = new TreeMap<>();
+
+  @BeforeEach
+  void formCluster() throws IOException {
+    Files.writeString(data.resolve("secret"), "only-for-this-test\n");
+    ALL.forEach(instance -> start(instance, TestPropertyValues.empty()));
+    everyInstanceWrites();
+  }
+
+  @AfterEach
+  void stop() {
+    instances.values().parallelStream().forEach(AnnotationConfigApplicationContext::close);
+  }
+
+  /** "An existing cluster" in security.md. */
+  @Test
+  void everyInstanceWritesAtEachStepOfEnablingTls() throws Exception {
+    issueCertificates();
+    TestPropertyValues require =
+        TestPropertyValues.of(
+            "stele.embedded.tls.ca=" + data.resolve("ca.crt"),
+            "stele.embedded.tls.cert=" + data.resolve("${id}.crt"),
+            "stele.embedded.tls.key=" + data.resolve("${id}.key"));
+    TestPropertyValues allow = require.and("stele.embedded.settings.tls.mode=allow");
+
+    roll(allow.and("stele.tls.use-node-certificate=false"));
+    putPermission("grant/admin", "name spiffe://stele/client/alice\nrole admin");
+    // The default, on which applications of earlier releases rely for their identity.
+    roll(allow);
+    for (var instance : instances.values()) {
+      MeterRegistry meters = new SimpleMeterRegistry();
+      instance.getBean("steleNodeMeters", MeterBinder.class).bindTo(meters);
+      await()
+          .atMost(TIMEOUT)
+          .ignoreExceptions()
+          .until(() -> meters.get("stele.api.plaintext.connections").gauge().value() == 0);
+    }
+    roll(require);
+    for (String mode : List.of("observe", "enforce")) {
+      putPermission("mode", mode);
+      everyInstanceWrites();
+    }
+  }
+
+  @Test
+  void onlyTheExistingClusterTakesInANodeThatLostItsData() throws IOException {
+    Files.move(data.resolve("n0"), data.resolve("lost"));
+    await().atMost(TIMEOUT).until(() -> node(0).restarts() > 0);
+    everyInstanceWrites();
+
+    List<StoreServer> before = ALL.stream().map(instance -> node(instance).server()).toList();
+    for (int instance : List.of(1, 2)) {
+      Files.move(data.resolve("n" + instance), data.resolve("away" + instance));
+    }
+    for (int instance : List.of(1, 2)) {
+      await().atMost(TIMEOUT).until(() -> !node(instance).server().equals(before.get(instance)));
+      assertThat(node(instance).server().config().cluster().join()).isTrue();
+    }
+    for (int instance : List.of(1, 2)) {
+      Files.move(data.resolve("n" + instance), data.resolve("empty" + instance));
+      Files.move(data.resolve("away" + instance), data.resolve("n" + instance));
+    }
+    everyInstanceWrites();
+  }
+
+  private void roll(TestPropertyValues properties) {
+    for (int instance : ALL) {
+      instances.get(instance).close();
+      start(instance, properties);
+      everyInstanceWrites();
+    }
+  }
+
+  private void start(int instance, TestPropertyValues properties) {
+    String nodes =
+        ALL.stream()
+            .map(i -> "n%s=127.0.0.1:%s/127.0.0.1:%s".formatted(i, port(i), port(i) + 1))
+            .collect(Collectors.joining(","));
+    AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+    properties
+        .and(
+            "id=n" + instance,
+            "stele.request-timeout=60s",
+            "stele.embedded.node-id=${id}",
+            "stele.embedded.data-dir=" + data.resolve("${id}"),
+            "stele.embedded.nodes=" + nodes,
+            "stele.embedded.secret-file=" + data.resolve("secret"),
+            "stele.embedded.max-heap=90MB",
+            "stele.embedded.settings.raft.min-free-space=0B",
+            "stele.embedded.settings.storage.reserve=0B")
+        .applyTo(context);
+    context.register(SteleAutoConfiguration.class, SteleEmbeddedAutoConfiguration.class);
+    context.refresh();
+    instances.put(instance, context);
+  }
+
+  private void everyInstanceWrites() {
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> ALL.stream().allMatch(i -> node(i).whyNotReady().isEmpty()));
+    for (var instance : instances.values()) {
+      StoreClient client = instance.getBean(StoreClient.class);
+      client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
+    }
+  }
+
+  private void putPermission(String name, String body) {
+    await()
+        .atMost(TIMEOUT)
+        .until(
+            () -> {
+              StoreServer server = node(0).server();
+              String leader = server.leadership().standing().leader().orElse("n0");
+              server = node(Integer.parseInt(leader.substring(1))).server();
+              long before = server.revision();
+              server.putPermission(name, body, TIMEOUT).join();
+              return server.revision() > before;
+            });
+  }
+
+  private void issueCertificates() throws IOException {
+    Duration life = Duration.ofDays(365);
+    CertificateIssuer issuer = CertificateIssuer.create("stele", Instant.now(), life);
+    PemFiles.write(data.resolve("ca.crt"), List.of(issuer.certificate()), true);
+    for (int instance : ALL) {
+      String id = "n" + instance;
+      CertificateIssuer.Issued issued =
+          issuer.node(CertificateName.node("stele", id), List.of("127.0.0.1"), Instant.now(), life);
+      PemFiles.write(data.resolve(id + ".key"), issued.key(), true);
+      PemFiles.write(data.resolve(id + ".crt"), List.of(issued.certificate()), true);
+    }
+  }
+
+  private SteleNode node(int instance) {
+    return instances.get(instance).getBean(SteleNode.class);
+  }
+
+  private int port(int instance) {
+    return firstPort + 3 * instance;
+  }
+}
