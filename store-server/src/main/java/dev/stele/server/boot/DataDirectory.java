@@ -5,25 +5,19 @@ import dev.stele.server.admission.DiskSpaceMonitor.Sizes;
 import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.common.LockFile;
 import dev.stele.server.common.Marker;
 import dev.stele.server.lifecycle.Belonging;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
@@ -45,12 +39,6 @@ public final class DataDirectory implements AutoCloseable {
   static final String LIBRARIES = "native";
 
   static final String LOCK_FILE = "lock";
-
-  /**
-   * The channels that this process has locked, by file. Closing any other channel of such a file
-   * would release the lock, so it must not be opened again.
-   */
-  private static final Map<Object, FileChannel> LOCKED = new HashMap<>();
 
   private final Path root;
   private final FileChannel lock;
@@ -273,65 +261,15 @@ public final class DataDirectory implements AutoCloseable {
     return directory;
   }
 
-  /** Locks the directory until the result is closed. */
   static FileChannel lock(Path root) throws IOException {
-    Path file = root.resolve(LOCK_FILE);
-    synchronized (LOCKED) {
-      LOCKED.values().removeIf(channel -> !channel.isOpen());
-      if (Files.exists(file) && LOCKED.containsKey(identity(file))) {
-        throw inUse(root, String.valueOf(ProcessHandle.current().pid()));
-      }
-      return openAndLock(root, file);
-    }
-  }
-
-  private static Object identity(Path file) throws IOException {
-    Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
-    return key != null ? key : file.toRealPath();
-  }
-
-  private static DataDirectoryException inUse(Path root, String process) {
-    return new DataDirectoryException(
-        root
-            + " is in use by process "
-            + process
-            + ". Stop that process, or give this node its own node.data-dir.");
-  }
-
-  private static FileChannel openAndLock(Path root, Path file) throws IOException {
-    FileChannel channel =
-        FileChannel.open(
-            file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
-    try {
-      FileLock held = tryLock(channel);
-      if (held == null) {
-        throw inUse(root, holder(channel));
-      }
-      String pid = ProcessHandle.current().pid() + "\n";
-      channel.truncate(0);
-      channel.write(ByteBuffer.wrap(pid.getBytes(StandardCharsets.US_ASCII)), 0);
-      LOCKED.put(identity(file), channel);
-      return channel;
-    } catch (IOException | RuntimeException e) {
-      channel.close();
-      throw e;
-    }
-  }
-
-  private static FileLock tryLock(FileChannel channel) throws IOException {
-    try {
-      return channel.tryLock();
-    } catch (OverlappingFileLockException heldByThisProcess) {
-      return null;
-    }
-  }
-
-  private static String holder(FileChannel channel) throws IOException {
-    ByteBuffer pid = ByteBuffer.allocate(32);
-    int length = channel.read(pid, 0);
-    return length <= 0
-        ? "?"
-        : new String(pid.array(), 0, length, StandardCharsets.US_ASCII).strip();
+    return LockFile.lock(
+        root.resolve(LOCK_FILE),
+        process ->
+            new DataDirectoryException(
+                root
+                    + " is in use by process "
+                    + process
+                    + ". Stop that process, or give this node its own node.data-dir."));
   }
 
   private static DataMarker created(Path root, String cluster, String node, Belonging belonging)
