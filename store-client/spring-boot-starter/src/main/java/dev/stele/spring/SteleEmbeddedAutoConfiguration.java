@@ -3,6 +3,7 @@ package dev.stele.spring;
 
 import dev.stele.client.StoreClient;
 import dev.stele.server.boot.NodeMeters;
+import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.port.Leadership;
@@ -98,7 +99,9 @@ public class SteleEmbeddedAutoConfiguration {
   static class Node {
     @Bean
     SteleNode steleNode(SteleEmbeddedProperties properties) {
-      return new SteleNode(properties.nodeSettings(), properties.restart());
+      ConfigBuilder config = StoreConfig.builder().ports(7400);
+      properties.nodeSettings().forEach(config::set);
+      return new SteleNode(config.build(), properties.restart());
     }
 
     /** So that every client, also one of the application, closes while the node still runs. */

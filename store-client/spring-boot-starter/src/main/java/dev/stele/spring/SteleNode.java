@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
-import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.StoreServer;
-import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.Marker;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -24,8 +20,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The application's embedded node. It starts before the client and stops after it, and restarts
- * after a fatal error, as a service manager would restart a server process. A restart on a data
- * directory that has lost its data never forms a new cluster. Thread-safe.
+ * after a fatal error, as a service manager would restart a server process. If its directory has
+ * lost the data, it waits until the data is back. Thread-safe.
  */
 public final class SteleNode implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
@@ -36,7 +32,6 @@ public final class SteleNode implements AutoCloseable {
   /** After a node has run for this long, the backoff starts over. */
   private static final Duration STABLE = Duration.ofMinutes(1);
 
-  private final Map<String, String> settings;
   private final StoreConfig config;
   private final List<Consumer<StoreServer>> observers = new ArrayList<>();
   private final CountDownLatch closed = new CountDownLatch(1);
@@ -44,13 +39,9 @@ public final class SteleNode implements AutoCloseable {
   private volatile @Nullable String restartFailure;
   private final AtomicInteger restarts = new AtomicInteger();
 
-  /** False for a founder that still waits for the others, and may do so again after a restart. */
-  private boolean hadCluster;
-
   /** Returns once the node listens. It does not wait for the other instances. */
-  SteleNode(Map<String, String> settings, boolean restart) {
-    this.settings = settings;
-    config = builder().build();
+  SteleNode(StoreConfig config, boolean restart) {
+    this.config = config;
     server = StoreServer.start(config);
     if (restart) {
       Thread keeper = new Thread(this::keepRunning, "stele-restart");
@@ -110,7 +101,8 @@ public final class SteleNode implements AutoCloseable {
       return;
     }
     try {
-      server = StoreServer.start(hasLostData() ? joining() : config);
+      requireData();
+      server = StoreServer.start(config);
     } catch (IOException | RuntimeException | LinkageError e) {
       restartFailure = "the node cannot restart: " + e.getMessage();
       LOG.error("cannot restart the embedded Stele node, and will try again", e);
@@ -122,37 +114,19 @@ public final class SteleNode implements AutoCloseable {
     observers.forEach(observer -> observer.accept(server));
   }
 
-  private boolean hasLostData() throws IOException {
-    Path directory = config.node().dataDir();
-    // Every start writes the marker.
-    boolean isEmpty = !Marker.NODE.exists(directory);
-    hadCluster |= isEmpty || server.revision() > 0;
-    return hadCluster && (isEmpty || DataDirectory.awaitsCluster(directory));
-  }
-
-  /** A configuration with which only an existing cluster can take the node in. */
-  private StoreConfig joining() {
-    if (config.cluster().join() || config.relay().isOn()) {
-      return config;
-    }
-    if (config.cluster().nodes().size() == 1) {
+  /**
+   * Every start writes the marker. Without it the node could form a new cluster, and would damage
+   * data that is put back while it runs.
+   */
+  private void requireData() throws IOException {
+    boolean mayFound = !config.cluster().join() && !config.relay().isOn();
+    if (mayFound && !Marker.NODE.exists(config.node().dataDir())) {
       throw new IllegalStateException(
           config.node().dataDir()
-              + " has lost its data, and the node would form a new, empty cluster. Put the data"
-              + " back, or stop the application and restore a backup. If the cluster has other"
-              + " members, restart the application with stele.embedded.settings.cluster.join=true");
+              + " has lost its data, and the node could form a new, empty cluster. Put the data"
+              + " back. If it is gone and the other nodes have a quorum, restart the application"
+              + " with stele.embedded.settings.cluster.join=true; otherwise restore a backup");
     }
-    LOG.warn(
-        "{} has lost its data, so the embedded Stele node restarts with cluster.join=true. It waits"
-            + " until the data is back or its cluster takes it in",
-        config.node().dataDir());
-    return builder().set("cluster.join", "true").build();
-  }
-
-  private ConfigBuilder builder() {
-    ConfigBuilder builder = StoreConfig.builder().ports(7400);
-    settings.forEach(builder::set);
-    return builder;
   }
 
   /** Transfers leadership, waits for requests in flight, and stops the node. */

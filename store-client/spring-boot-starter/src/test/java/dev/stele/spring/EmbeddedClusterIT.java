@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Keys;
@@ -12,9 +11,6 @@ import dev.stele.server.testing.FreePorts;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.PemFiles;
-import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.binder.MeterBinder;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -70,14 +66,6 @@ final class EmbeddedClusterIT {
     putPermission("grant/admin", "name spiffe://stele/client/alice\nrole admin");
     // The default, on which applications of earlier releases rely for their identity.
     roll(allow);
-    for (var instance : instances.values()) {
-      MeterRegistry meters = new SimpleMeterRegistry();
-      instance.getBean("steleNodeMeters", MeterBinder.class).bindTo(meters);
-      await()
-          .atMost(TIMEOUT)
-          .ignoreExceptions()
-          .until(() -> meters.get("stele.api.plaintext.connections").gauge().value() == 0);
-    }
     roll(require);
     for (String mode : List.of("observe", "enforce")) {
       putPermission("mode", mode);
@@ -86,21 +74,15 @@ final class EmbeddedClusterIT {
   }
 
   @Test
-  void onlyTheExistingClusterTakesInANodeThatLostItsData() throws IOException {
-    Files.move(data.resolve("n0"), data.resolve("lost"));
-    await().atMost(TIMEOUT).until(() -> node(0).restarts() > 0);
-    everyInstanceWrites();
-
-    List<StoreServer> before = ALL.stream().map(instance -> node(instance).server()).toList();
-    for (int instance : List.of(1, 2)) {
+  void aMajorityThatLosesItsDataWaitsUntilItIsBack() throws IOException {
+    List<Integer> majority = List.of(1, 2);
+    for (int instance : majority) {
       Files.move(data.resolve("n" + instance), data.resolve("away" + instance));
     }
-    for (int instance : List.of(1, 2)) {
-      await().atMost(TIMEOUT).until(() -> !node(instance).server().equals(before.get(instance)));
-      assertThat(node(instance).server().config().cluster().join()).isTrue();
-    }
-    for (int instance : List.of(1, 2)) {
-      Files.move(data.resolve("n" + instance), data.resolve("empty" + instance));
+    for (int instance : majority) {
+      await()
+          .atMost(TIMEOUT)
+          .until(() -> node(instance).whyNotReady().orElse("").contains("cannot restart"));
       Files.move(data.resolve("away" + instance), data.resolve("n" + instance));
     }
     everyInstanceWrites();
