@@ -83,8 +83,9 @@ public final class RocksDatabase implements AutoCloseable {
   private final CompactionGate gate;
 
   private RocksDatabase(Path directory, StorageSettings settings, long fileBytes)
-      throws RocksDBException {
+      throws IOException, RocksDBException {
     this.directory = directory;
+    String path = AnchoredPath.of(directory);
     limits = new SpaceLimits(settings.reserveBytes());
     boolean startsPaused = usableBytes() - limits.marginBytes() < fileBytes;
     gate = new CompactionGate(this, limits, startsPaused);
@@ -105,7 +106,7 @@ public final class RocksDatabase implements AutoCloseable {
     }
     List<ColumnFamilyHandle> handles = new ArrayList<>();
     try {
-      rocks = own(RocksDB.open(options, directory.toString(), descriptors, handles));
+      rocks = own(RocksDB.open(options, path, descriptors, handles));
     } catch (RocksDBException e) {
       releaseOwned();
       throw e;
@@ -301,7 +302,7 @@ public final class RocksDatabase implements AutoCloseable {
         .map(
             file ->
                 new DataFile(
-                    Path.of(file.path(), file.fileName()),
+                    Path.of(directory.toString(), file.fileName()),
                     new String(file.columnFamilyName(), StandardCharsets.UTF_8),
                     file.size()))
         .toList();
@@ -510,7 +511,13 @@ public final class RocksDatabase implements AutoCloseable {
             : " (%s, %s)".formatted(e.getStatus().getCode(), e.getStatus().getSubCode());
     boolean disk = e.getStatus() != null && e.getStatus().getCode() == Status.Code.IOError;
     return new StoreFault(
-        "cannot " + doing + " " + directory + ": " + e.getMessage() + status,
+        "cannot "
+            + doing
+            + " "
+            + directory
+            + ": "
+            + AnchoredPath.plain(String.valueOf(e.getMessage()))
+            + status,
         // An IOException as the cause lets callers recognise faults of the disk without knowing
         // RocksDB.
         disk ? new IOException(e.getMessage(), e) : e);
