@@ -11,7 +11,8 @@ public interface WorkersBuilder {
 
   /**
    * An item that has lost this many owners since it was added or revived is abandoned, because it
-   * may be crashing them. Losses count until the claim's history is compacted; releases do not.
+   * may be crashing them. So is one that is handed out five times as often without being finished,
+   * even if its owners released it. Both count until the claim's history is compacted.
    */
   int MAX_OWNERS = 10;
 

@@ -133,6 +133,13 @@ final class WorkersRecoveryTest {
     assertThat(ran).hasSize(2 - givenUp);
   }
 
+  /** A job that exits its process is released by a shutdown hook, not by the store. */
+  @ParameterizedTest
+  @CsvSource({"48, 0", "50, 1"})
+  void anItemThatEveryOwnerReleasesIsGivenUpUntilARevival(int released, int givenUp) {
+    onlyLostOwnersCountAndOnlyUntilARevival(0, released, givenUp);
+  }
+
   @Test
   void anItemWhoseHistoryCannotBeReadRuns() {
     for (int i = 0; i < MAX_OWNERS; i++) {

@@ -23,6 +23,7 @@ import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -41,9 +42,13 @@ final class PoolItem implements Job {
   /** The author of a change that results from the end of a lease or a drain. */
   private static final String STORE = "store";
 
-  /** Each owner makes two changes; the rest is room for owners that released the item. */
-  private static final HistoryOptions RECENT =
-      HistoryOptions.defaults().limit(10 * WorkersBuilder.MAX_OWNERS);
+  /**
+   * The limit for owners of any kind, each of which makes two changes. A crash can look like a
+   * release: a shutdown hook may close the client, and old stores record no author.
+   */
+  private static final int MAX_ANY_OWNERS = 5 * WorkersBuilder.MAX_OWNERS;
+
+  private static final HistoryOptions RECENT = HistoryOptions.defaults().limit(2 * MAX_ANY_OWNERS);
 
   private final Setting setting;
   private final Term term;
@@ -88,27 +93,35 @@ final class PoolItem implements Job {
     setting
         .facts()
         .history(key(), RECENT)
-        .thenApply(page -> lostOwners(page.changes()))
+        .thenApply(page -> evidence(page.changes()))
         .whenComplete(
-            (lost, failure) -> {
+            (reason, failure) -> {
               if (failure != null) {
                 Throwable cause = ApplicationCode.unwrap(failure);
                 log().log(subject("cannot count the lost owners of") + ", and runs it: " + cause);
               }
-              if (failure == null && lost >= WorkersBuilder.MAX_OWNERS) {
-                giveUp(lost + " owners took it without finishing it");
+              if (failure == null && reason.isPresent()) {
+                giveUp(reason.get());
               } else {
                 run();
               }
             });
   }
 
-  /** How often the store has taken the item from an owner since it was added or last retired. */
-  private static long lostOwners(List<FactChange<Claim>> newestFirst) {
-    return newestFirst.stream()
-        .takeWhile(change -> change.fact().isPresent() && !leaves(change, Claim.State.RETIRED))
-        .filter(change -> leaves(change, Claim.State.IDLE) && change.by().equals(STORE))
-        .count();
+  /** Why to give the item up, judging by its owners since it was added or last retired. */
+  private static Optional<String> evidence(List<FactChange<Claim>> newestFirst) {
+    List<FactChange<Claim>> idle =
+        newestFirst.stream()
+            .takeWhile(change -> change.fact().isPresent() && !leaves(change, Claim.State.RETIRED))
+            .filter(change -> leaves(change, Claim.State.IDLE))
+            .toList();
+    long lost = idle.stream().filter(change -> change.by().equals(STORE)).count();
+    if (lost >= WorkersBuilder.MAX_OWNERS) {
+      return Optional.of(lost + " owners took it without finishing it");
+    }
+    return idle.size() >= MAX_ANY_OWNERS
+        ? Optional.of("it was handed out " + idle.size() + " times without being finished")
+        : Optional.empty();
   }
 
   private static boolean leaves(FactChange<Claim> change, Claim.State state) {
