@@ -15,7 +15,10 @@ import java.util.Optional;
  * states hides them, but a reconciliation may have read or written them. Thread-safe.
  */
 final class SkippedFacts {
-  /** Beyond this, versions are dropped, which is a gap. */
+  /**
+   * Beyond this, versions are dropped, which is a gap. A scan cannot find deleted facts, so their
+   * keys are kept in as many bytes again.
+   */
   static final long MAX_BYTES = 16 << 20;
 
   private static final long NO_GAP = Long.MAX_VALUE;
@@ -32,7 +35,7 @@ final class SkippedFacts {
   private long gapEnd;
 
   /** A version, and the revision that replaced or deleted it. */
-  private record Version(Fact<byte[]> fact, long until) {}
+  private record Version(Fact<byte[]> fact, long until, boolean keyOnly) {}
 
   /** {@code onGap} runs with the first state that follows unknown versions. */
   SkippedFacts(Runnable onGap) {
@@ -42,28 +45,38 @@ final class SkippedFacts {
   /** These events are about to be applied to {@code facts}. */
   void applying(FactTable facts, List<WatchEvent> events) {
     for (WatchEvent event : events) {
-      facts.get(event.key().utf8()).ifPresent(old -> replaced(old, event.revision()));
+      boolean deleted = event.type() == WatchEvent.Type.DELETE;
+      facts.get(event.key().utf8()).ifPresent(old -> replaced(old, event.revision(), deleted));
     }
   }
 
   /** A new list replaces the facts, so the versions in between are unknown. */
   void relisted(FactTable before, FactTable after, long revision) {
     for (Change change : before.changesTo(after)) {
-      change.before().ifPresent(old -> replaced(old, revision));
+      change.before().ifPresent(old -> replaced(old, revision, change.after().isEmpty()));
     }
     missing(revision);
   }
 
-  private synchronized void replaced(Fact<byte[]> fact, long until) {
+  private synchronized void replaced(Fact<byte[]> fact, long until, boolean deleted) {
     if (fact.modRevision() <= delivered) {
       return;
     }
-    if (bytes + FactTable.bytes(fact) > MAX_BYTES) {
-      missing(until);
-    } else {
-      versions.add(new Version(fact, until));
-      bytes += FactTable.bytes(fact);
+    if (bytes + FactTable.bytes(fact) <= MAX_BYTES) {
+      keep(new Version(fact, until, false));
+      return;
     }
+    missing(until);
+    if (deleted && bytes < 2 * MAX_BYTES) {
+      Fact<byte[]> key =
+          new Fact<>(fact.key(), new byte[0], 0, fact.modRevision(), 0, Optional.empty());
+      keep(new Version(key, until, true));
+    }
+  }
+
+  private void keep(Version version) {
+    versions.add(version);
+    bytes += FactTable.bytes(version.fact());
   }
 
   private synchronized void missing(long revision) {
@@ -91,10 +104,12 @@ final class SkippedFacts {
     List<Change> changes = new ArrayList<>();
     // A restore makes the revision fall, and leaves versions that would block the newer ones.
     while (!versions.isEmpty() && (versions.peek().until() <= revision || revision < delivered)) {
-      Fact<byte[]> fact = versions.remove().fact();
+      Version version = versions.remove();
+      Fact<byte[]> fact = version.fact();
       bytes -= FactTable.bytes(fact);
       if (fact.modRevision() > delivered) {
-        changes.add(new Change(fact.key(), Optional.of(fact), facts.get(fact.key().utf8())));
+        Optional<Fact<byte[]>> before = version.keyOnly() ? Optional.empty() : Optional.of(fact);
+        changes.add(new Change(fact.key(), before, facts.get(fact.key().utf8())));
       }
     }
     delivered = revision;

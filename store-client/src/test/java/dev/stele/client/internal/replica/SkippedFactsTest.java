@@ -8,6 +8,7 @@ import dev.stele.client.Keys;
 import dev.stele.client.WatchEvent;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** A listener gets each version that it has not seen, or learns that some are missing. */
@@ -20,15 +21,21 @@ final class SkippedFactsTest {
   private long revision;
 
   private Fact<byte[]> put() {
+    return put("x/a");
+  }
+
+  private Fact<byte[]> put(String key) {
     revision++;
-    Fact<byte[]> fact = new Fact<>(Keys.raw("x/a"), BODY, 1, revision, 1, Optional.empty());
+    Fact<byte[]> fact = new Fact<>(Keys.raw(key), BODY, 1, revision, 1, Optional.empty());
+    apply(WatchEvent.Type.PUT, key, Optional.of(fact));
+    return fact;
+  }
+
+  private void apply(WatchEvent.Type type, String key, Optional<Fact<byte[]>> fact) {
     List<WatchEvent> events =
-        List.of(
-            new WatchEvent(
-                WatchEvent.Type.PUT, fact.key(), revision, Optional.of(fact), Optional.empty()));
+        List.of(new WatchEvent(type, Keys.raw(key), revision, fact, Optional.empty()));
     skipped.applying(facts, events);
     facts = facts.with(events);
-    return fact;
   }
 
   private List<Long> take() {
@@ -45,6 +52,18 @@ final class SkippedFactsTest {
     put();
     assertThat(take()).containsExactly(2L);
     assertThat(gaps).isZero();
+  }
+
+  @Test
+  void keysOfDeletedFactsAreKeptBeyondTheLimit() {
+    List<String> keys = IntStream.range(0, 100).mapToObj(i -> "x/" + i).toList();
+    for (String key : keys) {
+      put(key);
+      revision++;
+      apply(WatchEvent.Type.DELETE, key, Optional.empty());
+    }
+    assertThat(skipped.take(facts, revision)).map(change -> change.key().text()).isEqualTo(keys);
+    assertThat(gaps).isOne();
   }
 
   @Test
