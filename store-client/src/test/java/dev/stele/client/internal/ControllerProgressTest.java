@@ -10,12 +10,14 @@ import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.controller.ShardStatus;
+import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.Mutant;
 import dev.stele.client.internal.controller.SimulatedParts;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
@@ -40,8 +42,7 @@ final class ControllerProgressTest {
   private final SimulatedStore store = cluster.store;
   private final SimulatedProcess life = new SimulatedProcess(cluster.time, random, this::passNanos);
   private final StoreClient client = cluster.client(life, "p");
-  private final SimulatedParts parts =
-      new SimulatedParts(client, life, life, life::leases, Mutant.NONE);
+  private SimulatedParts parts = new SimulatedParts(client, life, life, life::leases, Mutant.NONE);
   private final int shards;
   private Runnable beforeDelivery = () -> {};
   private boolean failing = true;
@@ -178,6 +179,94 @@ final class ControllerProgressTest {
     store.write("link/x", (String) null);
     passSeconds(10);
     assertThat(seen).contains("a");
+  }
+
+  @Test
+  void aSlowScanDelaysNoChangeAndReportsNoOldFailure() {
+    store.write("want/a", "1");
+    for (int i = 0; i < 150; i++) {
+      store.write("link/" + i, "slow");
+    }
+    store.write("link/z", "bad");
+    List<String> seen = new ArrayList<>();
+    Controller controller =
+        draft("c")
+            .wakes(
+                LINK,
+                "",
+                link -> {
+                  if (link.body().equals("bad")) {
+                    throw new IllegalStateException("a bad link");
+                  }
+                  if (link.body().equals("slow")) {
+                    store.write("link/z", "at " + store.revision());
+                    life.takeInAnyCase(TimeUnit.MILLISECONDS.toNanos(20));
+                  }
+                  return Set.of();
+                })
+            .start(
+                pass -> {
+                  seen.add(pass.key().name());
+                  return Next.done();
+                });
+    passSeconds(5);
+    assertThat(seen).as("a second scan would queue it again").containsExactly("a");
+    assertThat(controller.status().problems()).isEmpty();
+  }
+
+  @Test
+  void anInvalidNameOfASweepDoesNotHoldBackApplied() {
+    long written = store.write("want/a", "1");
+    Controller controller =
+        draft("c")
+            .sweep(Duration.ofSeconds(5), () -> new HashSet<>(Arrays.asList("a", null)))
+            .start(pass -> Next.done());
+    passSeconds(5);
+    assertThat(applied()).isGreaterThanOrEqualTo(written);
+    assertThat(controller.status().problems().toString()).contains("a name is null");
+  }
+
+  @Test
+  void anOrphanThatIsDeletedWhileTheTermOpensDoesNotHoldBackApplied() {
+    store.write("have/a", "1");
+    Scheduler pausing =
+        SimulatedParts.instead(
+            Scheduler.class,
+            (proxy, method, arguments) -> {
+              // A term schedules its first report between reading the cache and following it.
+              if (method.getName().equals("schedule")
+                  && arguments[0].equals(TimeUnit.MILLISECONDS.toNanos(200))
+                  && store.now().containsKey("have/a")) {
+                store.write("have/a", (String) null);
+                passSeconds(1);
+              }
+              return SimulatedParts.onTo(life, method, arguments);
+            });
+    parts = new SimulatedParts(client, pausing, life, life::leases, Mutant.NONE);
+    draft("c").owns(HAVE, "").start(pass -> Next.done());
+    passSeconds(3);
+    assertThat(store.now()).doesNotContainKey("have/a");
+    long written = store.write("want/b", "1");
+    passSeconds(15);
+    assertThat(applied()).isGreaterThanOrEqualTo(written);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void controllersWithOneNameMayShareAWatcherNameOnlyIfElected(boolean elected) {
+    List<Controller> both = new ArrayList<>();
+    for (int i = 0; i < 2; i++) {
+      ControllerBuilder<String> builder =
+          elected
+              ? draft("c")
+              : parts.controller("c").of(WANT, "").named("w").everywhere(Duration.ofMinutes(1));
+      both.add(builder.start(pass -> Next.done()));
+    }
+    passSeconds(3);
+    for (Controller controller : both) {
+      assertThat(controller.status().problems().toString().contains("also named w"))
+          .isEqualTo(!elected);
+    }
   }
 
   @Test

@@ -152,7 +152,7 @@ final class ControllerTerm<T> {
     }
     context.time().schedule(POLL_NANOS, this::pollAll);
     // The reports must exist before the first pass ends.
-    context.watcher().ifPresent(this::report);
+    List<FactKey<byte[]>> inherited = context.watcher().map(this::report).orElse(List.of());
     synchronized (this) {
       open = true;
     }
@@ -160,18 +160,24 @@ final class ControllerTerm<T> {
     if (isEnding()) {
       feed.remove(shard, this);
     }
+    // The feed knows nothing of a fact that was deleted in between.
+    InformerView fed = context.informer().view();
+    add(
+        inherited.stream().filter(key -> fed.get(key).isEmpty()).map(FactKey::name).toList(),
+        Lane.BULK);
   }
 
   private boolean owns(String name) {
     return context.spec().shardOf(name) == shard;
   }
 
-  private void report(ReportName name) {
+  /** Starts the reports, and returns the facts whose keys they wait for. */
+  private List<FactKey<byte[]>> report(ReportName name) {
     InformerView view = context.informer().view();
-    List<String> keys = new ArrayList<>();
+    List<FactKey<byte[]>> keys = new ArrayList<>();
     for (Fact<byte[]> fact : view) {
-      if (context.spec().sources().isOwned(fact.key())) {
-        keys.add(fact.key().name());
+      if (context.spec().sources().isOwned(fact.key()) && owns(fact.key().name())) {
+        keys.add(fact.key());
       }
     }
     ReconcileReports made =
@@ -182,12 +188,13 @@ final class ControllerTerm<T> {
             steps,
             this::owns,
             this::wake);
-    made.inherit(keys, context.spec().sweep().isEmpty());
+    made.inherit(keys.stream().map(FactKey::name).toList(), context.spec().sweep().isEmpty());
     reports = made;
     made.begin(view.revision() + 1);
     if (isEnding()) {
       made.close();
     }
+    return keys;
   }
 
   /** Notes the keys of a sweep that began during this term, before they are queued. */

@@ -446,7 +446,7 @@ public final class Controllers implements AutoCloseable {
               Optional.ofNullable(effects));
       Optional<ReportName> reports =
           Optional.ofNullable(watcher)
-              .map(it -> new ReportName(client, controllers.reportNames, spec, it));
+              .map(it -> new ReportName(client, controllers.reportNames, spec, it, maxAge == null));
       if (sources.selects(ControlKind.KIND)) {
         CompletableFuture<?> unused = ControlKind.make(client.facts());
       }

@@ -90,7 +90,7 @@ final class KeyFeed {
   private Consumer<Names> sweepReceiver() {
     List<ControllerTerm<?>> open = List.copyOf(terms.values());
     return names -> {
-      open.forEach(term -> term.swept(names.valid(), names.failure() == null));
+      open.forEach(term -> term.swept(names.valid(), names.complete()));
       route(terms, names.valid(), Lane.BULK, "");
     };
   }
@@ -190,7 +190,7 @@ final class KeyFeed {
       }
     }
     wake.accept(owned, "");
-    now.wakes().add(changes, wake);
+    now.wakes().add(changes, wake, wake != onChange);
   }
 
   private void route(

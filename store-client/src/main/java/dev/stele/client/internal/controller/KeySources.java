@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -69,8 +70,9 @@ final class KeySources {
    *
    * @param valid those that are keys of this controller
    * @param failure why some or all are missing; null if none is
+   * @param complete whether it is certain that no valid name is missing
    */
-  record Names(Set<String> valid, @Nullable Throwable failure) {}
+  record Names(Set<String> valid, @Nullable Throwable failure, boolean complete) {}
 
   void select(InformerBuilder informer) {
     sources.forEach(source -> informer.select(source.kind(), source.prefix()));
@@ -113,7 +115,7 @@ final class KeySources {
         failure = failure == null ? some.failure() : failure;
       }
     }
-    return new Names(all, failure);
+    return new Names(all, failure, failure == null);
   }
 
   /**
@@ -122,24 +124,21 @@ final class KeySources {
    */
   Names ours(Callable<@Nullable Set<String>> code) {
     Set<String> valid = new LinkedHashSet<>();
+    AtomicReference<RuntimeException> invalid = new AtomicReference<>();
     Throwable failure =
         ApplicationCode.run(
             () -> {
-              RuntimeException invalid = null;
               for (String name : Objects.requireNonNullElse(code.call(), Set.<String>of())) {
                 try {
                   if (isOurs(Objects.requireNonNull(name, "a name is null"))) {
                     valid.add(FactKey.of(kind, name).name());
                   }
                 } catch (RuntimeException e) {
-                  invalid = e;
+                  invalid.set(e);
                 }
               }
-              if (invalid != null) {
-                throw invalid;
-              }
             });
-    return new Names(valid, failure);
+    return new Names(valid, failure == null ? invalid.get() : failure, failure == null);
   }
 
   /** Selects the facts that are the controller's keys. */

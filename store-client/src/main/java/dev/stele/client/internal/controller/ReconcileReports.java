@@ -46,6 +46,10 @@ final class ReconcileReports implements WatchListener {
   private final Unreconciled keys;
   private @Nullable Watch watch;
   private boolean due;
+
+  /** Whether a report was made ahead of the one that is due. Each costs a pass over all keys. */
+  private boolean hurried;
+
   private boolean closed;
   private boolean inheritedAll;
   private long applied;
@@ -151,6 +155,8 @@ final class ReconcileReports implements WatchListener {
         boolean deleted = event.type() == WatchEvent.Type.DELETE;
         repaired |= keys.changed(event.key().name(), batch.revision(), batch.revision(), deleted);
       }
+      repaired &= !hurried;
+      hurried |= repaired;
     }
     if (repaired) {
       // The writer may be about to ask for this revision.
@@ -228,7 +234,15 @@ final class ReconcileReports implements WatchListener {
       }
       due = true;
     }
-    time.schedule(PAUSE_NANOS, this::report);
+    time.schedule(PAUSE_NANOS, this::reportDue);
+  }
+
+  private void reportDue() {
+    synchronized (this) {
+      due = false;
+      hurried = false;
+    }
+    report();
   }
 
   private void report() {
@@ -236,7 +250,6 @@ final class ReconcileReports implements WatchListener {
     silenced.ifPresentOrElse(why -> steps.failed(NAME_STEP, why), () -> steps.forget(NAME_STEP));
     List<Runnable> calls = new ArrayList<>();
     synchronized (this) {
-      due = false;
       Watch now = watch;
       long position = position();
       if (closed || now == null || position == 0) {

@@ -15,6 +15,7 @@ final class ReportName {
   private final Users users;
   private final Spec<?> spec;
   private final String watcher;
+  private final boolean elected;
 
   /** The named controllers of one client. */
   static final class Users {
@@ -30,7 +31,7 @@ final class ReportName {
     }
   }
 
-  ReportName(StoreClient client, Users users, Spec<?> spec, String watcher) {
+  ReportName(StoreClient client, Users users, Spec<?> spec, String watcher, boolean elected) {
     if (spec.shards() > 0) {
       Watches.checkName(watcher + "/" + (spec.shards() - 1));
     }
@@ -38,6 +39,7 @@ final class ReportName {
     this.users = users;
     this.spec = spec;
     this.watcher = watcher;
+    this.elected = elected;
   }
 
   /** The watches of one term. */
@@ -54,7 +56,9 @@ final class ReportName {
   Optional<String> clash() {
     users.forgetClosed();
     return users.isClosed.keySet().stream()
-        .filter(other -> other.watcher.equals(watcher) && !other.spec.name().equals(spec.name()))
+        .filter(other -> other != this && other.watcher.equals(watcher))
+        // Candidates for the same leases take turns.
+        .filter(other -> !(elected && other.elected && other.spec.name().equals(spec.name())))
         .filter(other -> (other.spec.shards() == 0) == (spec.shards() == 0))
         .findAny()
         .map(

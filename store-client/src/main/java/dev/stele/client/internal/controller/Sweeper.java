@@ -62,7 +62,7 @@ final class Sweeper {
     Consumer<Names> found = receivers.get();
     Throwable noThread = task.start(context.threads()::start, () -> onThread(task, found));
     if (noThread != null) {
-      ended(task, found, new Names(Set.of(), noThread));
+      ended(task, found, new Names(Set.of(), noThread, false));
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
+import dev.stele.client.Keys;
 import dev.stele.client.informer.Change;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.codec.UnreadableException;
@@ -44,6 +45,10 @@ final class WakeFunctions {
   /** At most one entry for each fact and receiver. */
   private final Map<Request, Waiting> waiting = new LinkedHashMap<>();
 
+  /** The facts of scans. They take turns with changes, so that neither backlog delays the other. */
+  private final Map<Request, Waiting> scanned = new LinkedHashMap<>();
+
+  private boolean scanIsNext;
   private final Set<Caller> callers = new HashSet<>();
   private @Nullable Caller current;
   private boolean watching;
@@ -55,6 +60,7 @@ final class WakeFunctions {
   /** The changes of one fact, and what receives the keys that they wake. */
   private static final class Waiting {
     private final BiConsumer<Set<String>, String> wake;
+    private final boolean ofScan;
 
     /** A reconciliation may have seen any of them. */
     private final Set<Fact<byte[]>> earlier = new LinkedHashSet<>();
@@ -62,7 +68,8 @@ final class WakeFunctions {
     private Change latest;
     private boolean dropped;
 
-    Waiting(Change change, BiConsumer<Set<String>, String> wake) {
+    Waiting(Change change, BiConsumer<Set<String>, String> wake, boolean ofScan) {
+      this.ofScan = ofScan;
       this.latest = change;
       this.wake = wake;
     }
@@ -103,7 +110,7 @@ final class WakeFunctions {
   }
 
   /** Finds the keys that these changes wake, and gives them to {@code wake} later. */
-  void add(List<Change> changes, BiConsumer<Set<String>, String> wake) {
+  void add(List<Change> changes, BiConsumer<Set<String>, String> wake, boolean ofScan) {
     List<Change> mapped =
         changes.stream().filter(change -> context.spec().sources().isMapped(change.key())).toList();
     if (mapped.isEmpty()) {
@@ -111,9 +118,9 @@ final class WakeFunctions {
     }
     synchronized (this) {
       for (Change change : mapped) {
-        waiting
+        (ofScan ? scanned : waiting)
             .computeIfAbsent(
-                new Request(change.key().text(), wake), key -> new Waiting(change, wake))
+                new Request(change.key().text(), wake), key -> new Waiting(change, wake, ofScan))
             .add(change);
       }
     }
@@ -124,7 +131,7 @@ final class WakeFunctions {
     Caller caller = new Caller(context.time().nanoTime());
     boolean watches;
     synchronized (this) {
-      if (closed || current != null || waiting.isEmpty() || callers.size() >= MAX_THREADS) {
+      if (closed || current != null || isDrained() || callers.size() >= MAX_THREADS) {
         return;
       }
       current = caller;
@@ -159,12 +166,15 @@ final class WakeFunctions {
         failure = some.failure() == null ? failure : some.failure();
         unmapped |= some.failure() instanceof UnreadableException;
       }
-      String step = step(change.key().text());
-      if (failure != null) {
-        steps.failed(step, failure);
-      }
-      if (after.failure() == null) {
-        steps.forget(step);
+      // A change that overtook the scan has the last word on whether the fact is a problem.
+      if (!next.ofScan || isCurrent(change)) {
+        String step = step(change.key().text());
+        if (failure != null) {
+          steps.failed(step, failure);
+        }
+        if (after.failure() == null) {
+          steps.forget(step);
+        }
       }
       next.wake.accept(names, change.traceparent());
       if (unmapped) {
@@ -173,18 +183,29 @@ final class WakeFunctions {
     }
   }
 
+  private boolean isCurrent(Change change) {
+    Optional<Fact<byte[]>> now = context.informer().view().get(Keys.raw(change.key().text()));
+    return now.map(Fact::modRevision).equals(change.after().map(Fact::modRevision));
+  }
+
+  private synchronized boolean isDrained() {
+    return waiting.isEmpty() && scanned.isEmpty();
+  }
+
   private static String step(String fact) {
     return "find the keys that " + fact + " wakes";
   }
 
   private synchronized @Nullable Waiting take(Caller caller) {
-    Iterator<Waiting> first = waiting.values().iterator();
+    boolean ofScan = waiting.isEmpty() || (scanIsNext && !scanned.isEmpty());
+    Iterator<Waiting> first = (ofScan ? scanned : waiting).values().iterator();
     if (closed || current != caller || !first.hasNext()) {
       leave(caller);
       return null;
     }
     Waiting next = first.next();
     first.remove();
+    scanIsNext = !ofScan;
     caller.tookNanos = context.time().nanoTime();
     caller.fact = next.latest.key().text();
     return next;
@@ -210,7 +231,7 @@ final class WakeFunctions {
           interrupts.add(() -> steps.failed(step(fact), caller.task.interruptAsHung(now)));
         }
       }
-      watching = !closed && !(callers.isEmpty() && waiting.isEmpty());
+      watching = !closed && !(callers.isEmpty() && isDrained());
       again = watching;
     }
     interrupts.forEach(Runnable::run);
@@ -225,6 +246,7 @@ final class WakeFunctions {
     synchronized (this) {
       closed = true;
       waiting.clear();
+      scanned.clear();
       left = List.copyOf(callers);
     }
     left.forEach(caller -> caller.task.interrupt());

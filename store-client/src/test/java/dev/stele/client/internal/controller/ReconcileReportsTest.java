@@ -179,6 +179,21 @@ final class ReconcileReportsTest {
   }
 
   @Test
+  void repairsOfManyStuckKeysShareTheirReports() {
+    ReconcileReports reports = begun();
+    for (int round = 0; round < 2; round++) {
+      for (int i = 0; i < 100; i++) {
+        reports.reconciled("k" + i, position, true, "no machine");
+      }
+      assertThat(reported()).doesNotContain("requestProgress");
+      for (int i = 0; i < 100; i++) {
+        change(reports, position + 1, "k" + i);
+      }
+      assertThat(later).as("one report at once, and one after the pause").hasSize(2);
+    }
+  }
+
+  @Test
   void aChangeThatTheWatchDeliversAfterItsKeyGotStuckIsNotApplied() {
     ReconcileReports reports = begun();
     reports.reconciled("a", 14, true, "no machine");
