@@ -9,7 +9,6 @@ import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.RepairRules;
 import dev.stele.server.lifecycle.SetAsideReason;
 import dev.stele.server.lifecycle.SurveyAnswer;
-import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.ServerContext;
@@ -63,7 +62,7 @@ final class PeerQuestions implements AutoCloseable {
   }
 
   /**
-   * A leader answers for itself. Its successor is asked again once it has closed.
+   * A leader hands over first, because only the node that gave a consent remembers it.
    *
    * @param open null if the node has closed for this question, and so waits for a leader
    */
@@ -72,14 +71,14 @@ final class PeerQuestions implements AutoCloseable {
     Path root = directory.notes();
     Optional<String> objection =
         RepairRules.ownObjection(PartSettings.lifecycle(config), reason, SetAside.kept(root));
-    if (objection.isEmpty()) {
-      objection = SetAside.obstacle(root);
-    }
+    objection = objection.isPresent() ? objection : SetAside.obstacle(root);
+    boolean waits = open == null;
     if (objection.isEmpty() && open != null && open.leadership().standing().ready()) {
-      Membership.Repairs own = open.membership().repairs().orElseThrow();
-      objection = own.objectionToSetAside(config.node().id(), reason.requested());
-    } else if (objection.isEmpty()) {
-      objection = leaderObjection(reason, others(nodes), open == null);
+      objection = open.membership().repairs().orElseThrow().handOverToRejoin();
+      waits = true;
+    }
+    if (objection.isEmpty()) {
+      objection = leaderObjection(reason, others(nodes), waits);
     }
     return new Event.Consent(reason, objection);
   }

@@ -10,6 +10,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.RepairRules;
 import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Membership.Outcome;
 import dev.stele.server.port.Membership.Refused;
@@ -220,6 +221,19 @@ final class Repairer implements Membership.Repairs {
       consent = new Consent(node, ticker.nanos() + CONSENT_TIME.toNanos());
     }
     return objection;
+  }
+
+  @Override
+  public Optional<String> handOverToRejoin() throws InterruptedException {
+    // In a dispute the successor's state would win, and no operator has chosen that one.
+    Optional<String> objection = objectionToSetAside(setup.settings().selfId(), false);
+    if (objection.isPresent()) {
+      return objection;
+    }
+    setup.raft().resignation().handOver();
+    return setup.raft().leadership().role() == Leadership.Role.LEADER
+        ? Optional.of("no other node took over as leader. Check `stele cluster status`")
+        : Optional.empty();
   }
 
   private Optional<String> neededFor(String node) {

@@ -9,6 +9,8 @@ import static org.awaitility.Awaitility.await;
 import com.google.common.base.Throwables;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.common.RejoinRequest;
+import dev.stele.server.common.RejoinRequest.State;
 import dev.stele.server.integrity.DifferingStore;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -28,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -157,6 +160,19 @@ final class DifferingNodesTest {
     for (RawClient client : clients) {
       assertRefused(() -> client.put("config/b", "x"));
     }
+  }
+
+  @Test
+  void theLeaderOfADisputeKeepsItsData() throws Exception {
+    threeThatAllDifferAreAllInDispute();
+    int leader = cluster.awaitLeader(MAX_WAIT);
+    RejoinRequest request = new RejoinRequest(cluster.directory().resolve("n" + leader));
+
+    request.make();
+
+    await().atMost(MAX_WAIT).until(request::state, Set.of(State.REFUSED, State.NONE)::contains);
+    assertThat(request.takeRefusal()).contains("DISPUTED");
+    assertThat(cluster.leader()).hasValue(leader);
   }
 
   @Test

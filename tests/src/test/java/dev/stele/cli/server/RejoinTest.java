@@ -90,6 +90,21 @@ final class RejoinTest {
   }
 
   @Test
+  void aLeaderStaysOpenUntilASuccessorConsents() throws Exception {
+    start(3, Map.of("raft.election-timeout-min", "7s", "raft.election-timeout-max", "8s"));
+    int leader = cluster.awaitLeader(TIMEOUT);
+    Repairs beforeRequest = cluster.node(leader).membership().repairs().orElseThrow();
+    // It still counts the others as alive.
+    cluster.isolate(leader);
+
+    assertThat(stele("cluster", "rejoin", data(leader).toString())).contains("keeps its data");
+
+    cluster.heal();
+    assertThat(cluster.node(leader).awaitReady(TIMEOUT)).isTrue();
+    assertThat(cluster.node(leader).membership().repairs()).containsSame(beforeRequest);
+  }
+
+  @Test
   void theOnlyVoterKeepsItsDataAndSaysWhy() throws Exception {
     start(1, Map.of());
 

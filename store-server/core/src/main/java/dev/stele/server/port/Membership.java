@@ -85,6 +85,12 @@ public interface Membership {
      * @param requested whether an operator asks for it
      */
     Optional<String> objectionToSetAside(String node, boolean requested);
+
+    /**
+     * At the leader: transfers leadership, so that a successor can consent to this node's rejoin.
+     * Returns why this node still leads. Blocks.
+     */
+    Optional<String> handOverToRejoin() throws InterruptedException;
   }
 
   /** A change of the cluster's nodes. */
