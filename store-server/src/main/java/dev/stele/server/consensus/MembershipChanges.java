@@ -239,7 +239,7 @@ final class MembershipChanges {
       return later(waiter, wait.why(), wait.lagEntries());
     }
     if (step instanceof Refuse refuse) {
-      return refuse.mayPass() ? refusedAfterGrace(waiter, refuse.refusal()) : refused(refuse);
+      return refuse.mayPass() ? refusedAfterGrace(waiter, refuse.refusal(), 0) : refused(refuse);
     }
     if (step instanceof HandOver handOver) {
       return handOver(waiter, handOver);
@@ -271,9 +271,12 @@ final class MembershipChanges {
     return Optional.of(refuse.refusal());
   }
 
-  private Optional<Outcome> refusedAfterGrace(Waiter waiter, Refused refusal) {
+  /**
+   * @param attemptNanos how long another attempt would block. The caller needs its answer in time
+   */
+  private Optional<Outcome> refusedAfterGrace(Waiter waiter, Refused refusal, long attemptNanos) {
     long now = ticker.nanos();
-    return now - waiter.graceNanos >= 0 || now - waiter.deadlineNanos >= 0
+    return now - waiter.graceNanos >= 0 || now + attemptNanos - waiter.deadlineNanos >= 0
         ? Optional.of(refusal)
         : later(waiter, refusal.message(), 0);
   }
@@ -321,9 +324,10 @@ final class MembershipChanges {
     Optional<Arrival> arrival = Optional.empty();
     if (step.newcomer().isPresent()) {
       NodeAddress node = step.newcomer().get();
+      long beganNanos = ticker.nanos();
       JoinCheck.Verdict verdict = joinCheck.check(node, now.members().lists(node.id()));
       if (verdict.objection().isPresent()) {
-        return refusedAfterGrace(waiter, verdict.objection().get());
+        return refusedAfterGrace(waiter, verdict.objection().get(), ticker.nanos() - beganNanos);
       }
       if (waiter.change instanceof Repair repair
           && !repair.incarnation().equals(verdict.incarnation())) {

@@ -22,9 +22,6 @@ import picocli.CommandLine.Option;
 
 /** A command that changes the cluster's membership, and waits until the change is complete. */
 abstract class NodeChangeCommand extends StoreCommand {
-  /** How often a change is requested while it is unknown whether it has begun. */
-  private static final int FIRST_ATTEMPTS = 3;
-
   @Option(
       names = "--wait",
       paramLabel = "DURATION",
@@ -61,7 +58,6 @@ abstract class NodeChangeCommand extends StoreCommand {
   final NodeChange untilDone(Supplier<CompletableFuture<NodeChange>> step) throws Exception {
     long deadlineNanos = System.nanoTime() + wait.toNanos();
     boolean begun = false;
-    int unanswered = 0;
     while (true) {
       String waitingFor;
       try {
@@ -75,20 +71,10 @@ abstract class NodeChangeCommand extends StoreCommand {
         waitingFor = change.waitingFor() + behind;
       } catch (UnavailableException | OutcomeUnknownException noLeader) {
         // A change continues after an election. One that never started is reported immediately.
-        if (!begun && unanswered == 0 && !noLeader.mayHaveHappened()) {
+        if (!begun) {
           throw noLeader;
         }
-        // The leader's check of a silent node can outlast a request. A repeat gets its verdict.
-        if (!begun && ++unanswered == FIRST_ATTEMPTS) {
-          throw new CliException(
-                  Reason.OUTCOME_UNKNOWN,
-                  "it is unknown whether the change has begun: " + noLeader.getMessage(),
-                  null)
-              .withAdvice(
-                  "Check that the nodes respond, including a new one. Then run the same command"
-                      + " again, with a longer --timeout.");
-        }
-        waitingFor = begun ? "there is no leader" : "the leader has not responded";
+        waitingFor = "there is no leader";
       }
       if (System.nanoTime() - deadlineNanos >= 0) {
         throw new CliException(

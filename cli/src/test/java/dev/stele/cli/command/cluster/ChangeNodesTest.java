@@ -9,10 +9,6 @@ import dev.stele.client.ClusterNode;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeChange;
 import dev.stele.client.NodeStatus;
-import dev.stele.client.error.InvalidRequestException;
-import dev.stele.client.error.OutcomeUnknownException;
-import dev.stele.client.error.Reason;
-import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.UnsafeChangeException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -60,25 +56,6 @@ final class ChangeNodesTest {
     assertThat(result.err())
         .contains("n3 does not answer")
         .contains("Run the same command again to resume");
-  }
-
-  @Test
-  void aFirstRequestWithoutAResponseIsRepeated() {
-    cli.store.fail(new OutcomeUnknownException("timed out", null));
-    cli.store.fail(
-        new InvalidRequestException(Reason.INVALID_FIELD, "n3 is unreachable", "api", null));
-    CliRun.Result result = cli.run("cluster", "add", "n3", "--api", "h:3", "--raft", "h:4");
-    assertThat(result.err()).contains("INVALID_FIELD", "n3 is unreachable");
-  }
-
-  @Test
-  void aChangeThatIsNeverAnsweredStaysUnknownAndSaysHowToResume() {
-    cli.store.fail(new OutcomeUnknownException("timed out", null));
-    cli.store.fail(new OutcomeUnknownException("timed out", null));
-    cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "no leader", null, null));
-    CliRun.Result result = cli.run("cluster", "promote", "n3");
-    assertThat(result.code()).isEqualTo(4);
-    assertThat(result.err()).contains("same command again").doesNotContain("Read to find out");
   }
 
   @Test

@@ -15,6 +15,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +27,30 @@ import org.junit.jupiter.api.Test;
 /** The command replaces every node of a cluster, while a client keeps working. */
 @Tag("integration")
 final class NodesReplacedTest {
+  @Test
+  void aSilentNewNodeIsRefusedWithinTheDefaultTimeout() throws Exception {
+    try (LocalCluster cluster = LocalCluster.start(1);
+        ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+        ServerSocket silentRaft = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+      ByteArrayOutputStream output = new ByteArrayOutputStream();
+
+      Cli.run(
+          terminal(output),
+          "cluster",
+          "add",
+          "n1",
+          "--api",
+          "127.0.0.1:" + silent.getLocalPort(),
+          "--raft",
+          "127.0.0.1:" + silentRaft.getLocalPort(),
+          "--endpoints",
+          cluster.endpoints().get(0));
+
+      assertThat(output.toString(StandardCharsets.UTF_8))
+          .contains("INVALID_FIELD", "is unreachable");
+    }
+  }
+
   @Test
   void aClientOutlivesTheNodesThatItWasConfiguredWith() throws InterruptedException {
     try (LocalCluster cluster = LocalCluster.start(3);
