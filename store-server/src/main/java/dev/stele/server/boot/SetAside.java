@@ -21,11 +21,11 @@ import java.util.stream.Stream;
  * Moves a node's data into a subdirectory, which stays until an operator deletes it. The data
  * directory itself is often a mount point, and cannot be renamed. Blocks on disk I/O.
  */
-final class SetAside {
+public final class SetAside {
   private static final String PREFIX = "set-aside-";
 
   /** The subdirectory during the move, which the next start completes after a crash. */
-  static final String UNFINISHED = "setting-aside";
+  public static final String UNFINISHED = "setting-aside";
 
   private static final List<String> MOVED =
       List.of(
@@ -43,7 +43,7 @@ final class SetAside {
   private SetAside() {}
 
   /** The subdirectories with data that was set aside. */
-  static List<Path> list(Path root) throws IOException {
+  public static List<Path> list(Path root) throws IOException {
     try (Stream<Path> inside = Files.list(root)) {
       return inside
           .filter(it -> it.getFileName().toString().startsWith(PREFIX))

@@ -6,12 +6,14 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.OutputCommand;
 import dev.stele.server.boot.RejoinTarget;
+import dev.stele.server.boot.SetAside;
 import dev.stele.server.common.RejoinRequest;
 import dev.stele.server.common.RejoinRequest.State;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -42,7 +44,11 @@ public final class RejoinCommand extends OutputCommand {
     Path data = Files.isDirectory(ofEtcd) ? ofEtcd : given;
     RejoinTarget.check(data);
     RejoinRequest request = new RejoinRequest(data);
-    request.make();
+    List<Path> earlier = SetAside.list(data);
+    // A running node acts on a request that it has accepted, even if that is withdrawn.
+    if (request.state() != State.ACCEPTED || !RejoinTarget.isInUse(data)) {
+      request.make();
+    }
     long began = System.nanoTime();
     while (true) {
       State state = request.state();
@@ -51,8 +57,7 @@ public final class RejoinCommand extends OutputCommand {
         throw CliException.unavailable("the node keeps its data: " + request.takeRefusal());
       }
       if (state == State.NONE) {
-        return report(
-            true, "the node has set its data aside. It is ready again once it has rejoined");
+        return reportEnded(data, earlier);
       }
       if (state == State.WAITING && waited.compareTo(ACCEPT_TIMEOUT) > 0) {
         if (RejoinTarget.isInUse(data)) {
@@ -75,6 +80,18 @@ public final class RejoinCommand extends OutputCommand {
       }
       Thread.sleep(POLL_MILLIS);
     }
+  }
+
+  private int reportEnded(Path data, List<Path> earlier) throws IOException {
+    // In this order, because the node renames the first directory to one of the list.
+    if (Files.notExists(data.resolve(SetAside.UNFINISHED))
+        && earlier.containsAll(SetAside.list(data))) {
+      throw CliException.fileUnavailable(
+              "the request is gone, and the node has not set its data aside")
+          .withAdvice(
+              "Check whether another command withdrew it or reported a refusal. Then run this one again.");
+    }
+    return report(true, "the node has set its data aside. It is ready again once it has rejoined");
   }
 
   private int report(boolean setAside, String text) {

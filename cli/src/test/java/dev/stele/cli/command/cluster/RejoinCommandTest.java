@@ -2,12 +2,17 @@
 package dev.stele.cli.command.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.stele.cli.CliRun;
 import dev.stele.server.boot.DataDirectory;
+import dev.stele.server.common.RejoinRequest;
+import dev.stele.server.common.RejoinRequest.State;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,6 +46,37 @@ final class RejoinCommandTest {
       assertThat(result.code()).isEqualTo(3);
       assertThat(result.err()).contains("withdrawn");
       assertThat(paused.notes().resolve("REJOIN")).doesNotExist();
+    }
+  }
+
+  @Test
+  void aRequestThatAnotherCommandWithdrawsIsNoSuccess() throws IOException {
+    try (DataDirectory paused = open()) {
+      Files.createDirectory(data.resolve("set-aside-earlier"));
+      RejoinRequest request = new RejoinRequest(paused.notes());
+      CompletableFuture<CliRun.Result> command = CompletableFuture.supplyAsync(this::rejoin);
+      await().until(() -> request.state() == State.WAITING);
+
+      request.withdraw();
+
+      assertThat(command.join().code()).isEqualTo(3);
+      assertThat(command.join().err()).contains("another command");
+    }
+  }
+
+  @Test
+  void aRepeatedCommandDoesNotWithdrawAnAcceptedRequest() throws IOException {
+    try (DataDirectory paused = open()) {
+      RejoinRequest request = new RejoinRequest(paused.notes());
+      request.make();
+      assertThat(request.accept()).isTrue();
+
+      CompletableFuture<CliRun.Result> command = CompletableFuture.supplyAsync(this::rejoin);
+
+      await().during(Duration.ofSeconds(3)).until(() -> request.state() == State.ACCEPTED);
+      Path moved = Files.createDirectory(data.resolve("setting-aside"));
+      Files.move(data.resolve("REJOIN"), moved.resolve("REJOIN"));
+      assertThat(command.join().out()).contains("has set its data aside");
     }
   }
 
