@@ -6,6 +6,7 @@ import dev.stele.proto.v1.MissingNode;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeSetting;
 import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.request.LeaderLink;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
@@ -99,11 +100,15 @@ final class ClusterRules {
   }
 
   private void leadership(List<ClusterNode> voters) {
-    // A ready follower is in contact with a leader, even if that one could not be inspected.
+    // A follower that is ready, or cannot call its leader, hears from one, inspected or not.
     boolean hasLeader =
         nodes.stream()
             .map(Inspection::status)
-            .anyMatch(status -> status.getHealthy() || status.getRole() == NodeStatus.Role.LEADER);
+            .anyMatch(
+                status ->
+                    status.getHealthy()
+                        || status.getRole() == NodeStatus.Role.LEADER
+                        || status.getDetail().contains(LeaderLink.CANNOT_CALL));
     if (!hasLeader) {
       long running = voters.stream().filter(this::isRunning).count();
       found.add(

@@ -17,6 +17,9 @@ public final class LeaderLink {
   /** A client's default deadline: a link that is slower serves no such client. */
   public static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
+  /** How a problem begins. The doctor looks for it in a node's status. */
+  public static final String CANNOT_CALL = "cannot call the leader";
+
   static final Duration PROBE_EVERY = Duration.ofSeconds(1);
 
   /** The link is down once this many probes of one leader have failed in a row. */
@@ -91,9 +94,9 @@ public final class LeaderLink {
     } else if (++failures >= FAILURES) {
       problem =
           Optional.of(
-              ("cannot call the leader %s at %s, which %s. Check that address, firewalls, and both"
+              ("%s %s at %s, which %s. Check that address, firewalls, and both"
                       + " nodes' cluster secrets and certificates")
-                  .formatted(node.id(), node.api(), whyNot.get()));
+                  .formatted(CANNOT_CALL, node.id(), node.api(), whyNot.get()));
     }
   }
 }

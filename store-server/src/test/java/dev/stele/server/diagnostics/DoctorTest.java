@@ -150,6 +150,17 @@ final class DoctorTest {
   }
 
   @Test
+  void soDoesAFollowerThatCannotCallIt() {
+    nodes.remove(0);
+    nodes.forEach(
+        node ->
+            node.getStatusBuilder()
+                .setHealthy(false)
+                .setDetail("cannot call the leader n0 at h:1"));
+    assertThat(rules()).containsExactly("not-ready[n1, n2]", "not-inspected[n0]");
+  }
+
+  @Test
   void lagCountsOnlyIfItLasts() {
     nodes.get(0).addReadings(Measure.PEER_LAG.of("n1", 1_001));
     assertThat(rules()).isEmpty();
