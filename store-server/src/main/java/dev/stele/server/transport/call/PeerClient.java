@@ -51,6 +51,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,6 +75,10 @@ public final class PeerClient implements AutoCloseable {
 
   /** The timeout of {@link #ask}. */
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
+
+  /** gRPC says why a waiting call had no connection only as text, amid a stack trace. */
+  private static final Pattern CONNECT_FAILURE =
+      Pattern.compile("Last Pick Failure=.*?description=(.*?), cause=(?:\\S+: (.*))?");
 
   /** Detects nodes that disappeared without closing their connection. */
   private static final Duration KEEPALIVE = Duration.ofSeconds(10);
@@ -398,10 +404,16 @@ public final class PeerClient implements AutoCloseable {
 
   private static String why(Status status, Duration timeout) {
     return switch (status.getCode()) {
-      case DEADLINE_EXCEEDED -> "did not answer within " + timeout.toMillis() + " ms";
+      case DEADLINE_EXCEEDED ->
+          "did not answer within " + timeout.toMillis() + " ms" + connectFailure(status);
       case UNIMPLEMENTED -> "runs an older release, which does not support this query";
       default -> "did not answer: " + describe(status);
     };
+  }
+
+  private static String connectFailure(Status timedOut) {
+    Matcher failure = CONNECT_FAILURE.matcher(String.valueOf(timedOut.getDescription()));
+    return failure.find() ? " (" + failure.group(failure.group(2) == null ? 1 : 2) + ")" : "";
   }
 
   @Override

@@ -4,6 +4,8 @@ package dev.stele.server.transport.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.proto.peer.v1.ConfirmTermRequest;
+import dev.stele.proto.peer.v1.ConfirmTermResponse;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.server.common.NodeTls;
@@ -61,6 +63,31 @@ final class StalledLinkTest {
       assertThat(small(peers, address, 4))
           .isInstanceOfSatisfying(Forwarded.Answered.class, StalledLinkTest::assertUnknown);
       leader.get(30, TimeUnit.SECONDS).close();
+    }
+  }
+
+  @Test
+  void aQueryThatTimesOutSaysWhyItHadNoConnection() throws Exception {
+    try (Socket notListening = new Socket();
+        EventLoops loops = new EventLoops("stele-api", 1);
+        PeerClient peers =
+            new PeerClient(loops, Ticker.SYSTEM, new PeerIdentity("n2", "secret"), NodeTls.OFF)) {
+      notListening.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+      NodeAddress address =
+          new NodeAddress("n1", "127.0.0.1:" + notListening.getLocalPort(), "h:1");
+
+      PeerClient.PeerAnswer<ConfirmTermResponse> answer =
+          peers
+              .<ConfirmTermResponse>ask(
+                  address,
+                  Duration.ofSeconds(3),
+                  (stub, observer) ->
+                      stub.confirmTerm(ConfirmTermRequest.getDefaultInstance(), observer))
+              .join();
+
+      assertThat(answer.whyNot())
+          .contains("did not answer within", "Connection refused")
+          .hasLineCount(1);
     }
   }
 
