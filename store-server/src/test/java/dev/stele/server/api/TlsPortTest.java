@@ -29,6 +29,7 @@ import io.grpc.Status;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
+import io.micrometer.core.instrument.Gauge;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Path;
@@ -210,6 +211,23 @@ final class TlsPortTest {
     await()
         .atMost(Duration.ofSeconds(30))
         .until(() -> node.meters.get("stele.api.connections").gauge().value() == 0);
+  }
+
+  /** Operators wait for this gauge to reach 0 before they require TLS. */
+  @Test
+  void aPeerClosesItsPlaintextConnectionOnceItUsesTls() throws Exception {
+    TestNode leader = node("n1", Mode.ALLOW);
+    NodeTls own = authority.node("n2", Mode.ALLOW);
+    TestNode follower = TestNode.secured("n2", TestNode.LIMITS, own, leader.address());
+    nodes.add(follower);
+    follower.standing = TestNode.following(Optional.of("n1"));
+    Gauge plaintext = leader.meters.get("stele.api.plaintext.connections").gauge();
+    follower.facts().put(put("desired/a").build());
+    assertThat(plaintext.value()).isEqualTo(1);
+
+    own.learn(leader.address().api(), true);
+
+    await().atMost(Duration.ofSeconds(30)).until(() -> plaintext.value() == 0);
   }
 
   @Test

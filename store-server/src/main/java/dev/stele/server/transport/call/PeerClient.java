@@ -29,6 +29,7 @@ import io.grpc.ConnectivityState;
 import io.grpc.Drainable;
 import io.grpc.KnownLength;
 import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -84,6 +85,9 @@ public final class PeerClient implements AutoCloseable {
   private static final Duration KEEPALIVE = Duration.ofSeconds(10);
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
+
+  /** Closes a connection that TLS has replaced. Operators wait until no plaintext one is left. */
+  private static final Duration PLAINTEXT_IDLE = Duration.ofSeconds(10);
 
   /** A channel that is not connected, and was not asked to connect for this long, is closed. */
   private static final Duration UNUSED = Duration.ofMinutes(10);
@@ -198,12 +202,16 @@ public final class PeerClient implements AutoCloseable {
   }
 
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
-    return new Connection(
+    ManagedChannelBuilder<?> channel =
         channels
             .to(node, encryption)
             .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
-            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-            .build(),
+            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    if (encryption.isEmpty() && tls.mode() == NodeTls.Mode.ALLOW) {
+      channel.idleTimeout(PLAINTEXT_IDLE.toMillis(), TimeUnit.MILLISECONDS);
+    }
+    return new Connection(
+        channel.build(),
         generation,
         new AtomicLong(ticker.nanos()),
         new ForwardWindow(ticker, this::later));
