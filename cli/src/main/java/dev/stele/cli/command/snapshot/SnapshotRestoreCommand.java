@@ -204,8 +204,12 @@ public final class SnapshotRestoreCommand extends OutputCommand {
         voters(node));
   }
 
+  private static List<String> voterIds(StoreConfig node) {
+    return node.cluster().nodes().stream().map(NodeAddress::id).sorted().toList();
+  }
+
   private static String voters(StoreConfig node) {
-    List<String> ids = node.cluster().nodes().stream().map(NodeAddress::id).sorted().toList();
+    List<String> ids = voterIds(node);
     return "voters: "
         + String.join(", ", ids)
         + System.lineSeparator()
@@ -263,6 +267,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
             .put("leasesKept", restored.keptLeases())
             .put("sha256", restored.summary().sha256())
             .put("hash", hash(restored));
+    voterIds(node).forEach(document.putArray("voters")::add);
     restored
         .authMode()
         .ifPresent(
