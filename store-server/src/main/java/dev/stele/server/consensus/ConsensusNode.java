@@ -159,6 +159,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
    * occupies a Raft connection, it asks over both.
    */
   private TermQueries queries(String groupId) {
+    channels.useHistory(() -> raft.meta().identity());
     return (member, term, deadlineNanos) -> {
       CompletableFuture<TermAnswer> overRaft =
           raft.askTerm(member).thenApply(answer -> new TermAnswer(groupId, member, answer));

@@ -88,10 +88,7 @@ public final class OwnPlace {
               .whenComplete(
                   (answer, failure) -> {
                     asked.remove(node.id());
-                    // A node of an earlier release that stopped before its first flush knows only
-                    // its group.
-                    if (failure == null
-                        && (clusterId.isEmpty() || clusterId.equals(answer.getClusterId()))) {
+                    if (failure == null && isSameHistory(clusterId, answer)) {
                       lifecycle.report(
                           new Event.Listed(
                               identity.raftId(),
@@ -102,6 +99,15 @@ public final class OwnPlace {
                     }
                   });
     }
+  }
+
+  private boolean isSameHistory(String clusterId, BelongingResponse answer) {
+    // A node of an earlier release that stopped before its first flush knows only its group.
+    return (clusterId.isEmpty() || clusterId.equals(answer.getClusterId()))
+        && raft.meta()
+            .identity()
+            .filter(own -> answer.hasEpoch() && answer.getEpoch() != own.epoch())
+            .isEmpty();
   }
 
   /**

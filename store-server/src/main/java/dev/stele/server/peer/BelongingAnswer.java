@@ -8,6 +8,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Founding;
 import dev.stele.server.lifecycle.Lifecycle;
+import dev.stele.server.lifecycle.State;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.request.Call;
@@ -89,8 +90,15 @@ final class BelongingAnswer {
                 || !incarnation.isEmpty())
         .setAwaitsRepair(lifecycle.state().awaitsRepair())
         .setFollowsSetAside(lifecycle.keepsData());
-    context.store().meta().identity().ifPresent(own -> response.setClusterId(own.clusterId()));
-    if (members.committed() && members.index() >= 0) {
+    context
+        .store()
+        .meta()
+        .identity()
+        .ifPresent(own -> response.setClusterId(own.clusterId()).setEpoch(own.epoch()));
+    // The configuration of another history would tell the caller that it was removed.
+    if (members.committed()
+        && members.index() >= 0
+        && !(lifecycle.state() instanceof State.Quarantined)) {
       response.setConfigurationIndex(members.index());
       context.nodes().forEach(node -> response.addNodes(node.id()));
       membership.repairs().ifPresent(repairs -> response.addAllRaftIds(repairs.raftIds()));

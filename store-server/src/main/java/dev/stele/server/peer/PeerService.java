@@ -13,6 +13,7 @@ import dev.stele.proto.peer.v1.StateHashRequest;
 import dev.stele.proto.peer.v1.StateHashResponse;
 import dev.stele.proto.peer.v1.WatchersRequest;
 import dev.stele.proto.peer.v1.WatchersResponse;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.PeerQueries;
@@ -49,6 +50,12 @@ public final class PeerService {
     }
     if (!context.lifecycle().state().usesRaft()) {
       throw new RefusedException(Reason.NO_QUORUM, "", DOES_NOT_VOTE);
+    }
+    ClusterIdentity theirs = new ClusterIdentity(request.getClusterId(), request.getEpoch());
+    if (!theirs.clusterId().isEmpty()
+        && !context.store().meta().identity().orElse(theirs).equals(theirs)) {
+      throw new RefusedException(
+          Reason.NO_QUORUM, "", "this node has the data of another cluster or restore");
     }
     return CallResult.now(
         ConfirmTermResponse.newBuilder()

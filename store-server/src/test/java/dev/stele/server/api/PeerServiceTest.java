@@ -81,6 +81,12 @@ final class PeerServiceTest {
   }
 
   @Test
+  void termIsNotConfirmedToAnotherHistory() {
+    Refused refused = Refused.by(() -> peer.confirmTerm(query().setClusterId("other").build()));
+    assertThat(refused.reason()).isEqualTo(Reason.NO_QUORUM);
+  }
+
+  @Test
   void requestForAnotherNodeIsRejected() {
     Refused refused = Refused.by(() -> peer.confirmTerm(query().setTo("n3").build()));
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);

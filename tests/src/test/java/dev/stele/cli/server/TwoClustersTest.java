@@ -24,7 +24,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -46,7 +48,7 @@ final class TwoClustersTest {
 
   @BeforeEach
   void startThree() throws InterruptedException {
-    cluster = LocalCluster.start(3);
+    cluster = LocalCluster.start(3, Map.of("storage.flush-interval", "100ms"));
     configs = IntStream.range(0, 3).mapToObj(node -> cluster.node(node).config()).toList();
   }
 
@@ -94,8 +96,7 @@ final class TwoClustersTest {
     Path backup = save();
     restore(backup, 0, 1, 2);
     cluster.isolate(0);
-    cluster.restart(0, config -> alone(config, config.cluster().secret(), false));
-    awaitReady(0);
+    startAlone(0);
     start(1, 2);
     cluster.heal();
 
@@ -103,6 +104,10 @@ final class TwoClustersTest {
         .atMost(LocalCluster.START_TIMEOUT)
         .until(() -> Files.exists(configs.get(0).node().dataDir().resolve("CORRUPT")));
     write(1, "pair");
+
+    cluster.stop(2);
+    assertStaysMember(1);
+    start(2);
 
     wipe(0);
     cluster.restart(0, config -> alone(config, config.cluster().secret(), true));
@@ -125,12 +130,7 @@ final class TwoClustersTest {
 
     restore(backup, first);
     cluster.restart(first);
-    await()
-        .atMost(LocalCluster.START_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(LocalRelay.http(http(first), "/metrics"))
-                    .containsPattern("FOREIGN_PEER.* 1"));
+    awaitForeignPeer(first);
     assertThat(cluster.node(first).whyNotReady()).isPresent();
 
     restore(backup, second);
@@ -138,6 +138,78 @@ final class TwoClustersTest {
     restore(backup, leader);
     start(leader);
     assertThat(value(leader)).isEqualTo("saved");
+  }
+
+  @Test
+  void memberOfAnEarlierRestoreCountsForNoQuorum() throws Exception {
+    Path backup = save();
+    restore(backup, 0, 1, 2);
+    start(0, 1, 2);
+    try (StoreClient client = client(2).build()) {
+      IntStream.range(0, 30).forEach(i -> put(client, KEY, "old" + i));
+    }
+    assertThat(value(2)).isEqualTo("old29");
+    cluster.stop(2);
+    restore(backup, 0, 1);
+    awaitNextEpoch();
+    start(0, 1);
+    write(0, "new");
+    int leader = cluster.awaitLeader(LocalCluster.START_TIMEOUT);
+
+    // After its first flush, the leader sends snapshot notifications instead of entries.
+    cluster.restart(2);
+    awaitForeignPeer(2);
+    cluster.stop(1 - leader);
+    try (StoreClient client = client(leader).requestTimeout(Duration.ofSeconds(3)).build()) {
+      assertThatThrownBy(() -> put(client, KEY, "lost")).hasCauseInstanceOf(SteleException.class);
+    }
+  }
+
+  @Test
+  void configurationOfAnotherRestoreRemovesNoNode() throws Exception {
+    Path backup = save();
+    restore(backup, 0, 1, 2);
+    start(1, 2);
+    cluster.stop(1);
+    cluster.stop(2);
+    awaitNextEpoch();
+    startAlone(0);
+
+    cluster.restart(1);
+    assertStaysMember(1);
+  }
+
+  /** Each election logs the configuration, so this node's ends up later than that of the others. */
+  private void startAlone(int node) throws InterruptedException {
+    cluster.restart(node, config -> alone(config, config.cluster().secret(), false));
+    awaitReady(node);
+    for (int i = 0; i < 3; i++) {
+      cluster.stop(node);
+      start(node);
+    }
+  }
+
+  /** An epoch is the second in which it began. */
+  private static void awaitNextEpoch() {
+    long now = Instant.now().getEpochSecond();
+    await().until(() -> Instant.now().getEpochSecond() > now);
+  }
+
+  /** A node asks its peers whether it was removed after 3 s without a leader. */
+  private void assertStaysMember(int node) {
+    await()
+        .during(Duration.ofSeconds(6))
+        .atMost(Duration.ofSeconds(12))
+        .until(() -> !cluster.node(node).wasRemoved());
+  }
+
+  private void awaitForeignPeer(int node) {
+    await()
+        .atMost(LocalCluster.START_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(LocalRelay.http(http(node), "/metrics"))
+                    .containsPattern("FOREIGN_PEER.* 1"));
   }
 
   private String http(int node) {

@@ -19,9 +19,11 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet.Field;
 import org.jspecify.annotations.Nullable;
@@ -195,16 +197,29 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
     }
   }
 
-  /**
-   * After a conflict, refuses every append: the log may be the only copy of acknowledged writes.
-   */
   @Override
-  public void check(AppendEntriesRequestProto request) throws IOException {
-    if (restoredTerm > 0 && divergence == null && isClaimed(request)) {
-      divergence = Damage.claimed(request.getServerRequest().getRequestorId().toStringUtf8());
+  public void admit(RaftRpcRequestProto addresses, MessageLite request) throws IOException {
+    if (restoredTerm > 0
+        && divergence == null
+        && request instanceof AppendEntriesRequestProto append
+        && isClaimed(append)) {
+      divergence = Damage.claimed(addresses.getRequestorId().toStringUtf8());
       lifecycle.report(new Event.DamageFound(divergence));
     }
-    requireSameCluster(request.getServerRequest());
+    requireSameCluster(addresses);
+    requireNoDivergence();
+    if (request instanceof RequestVoteRequestProto vote) {
+      requireLogSinceRestore(vote);
+    }
+    // A snapshot would undo a restore just as entries would. A heartbeat settles that first.
+    if (request instanceof InstallSnapshotRequestProto notice
+        && isUnchecked(notice.getLeaderTerm(), applied.get())) {
+      throw new IOException("this restored node has not accepted the leader yet");
+    }
+  }
+
+  @Override
+  public void check(AppendEntriesRequestProto request) throws IOException {
     // In this order: only a leader of this term or a later one must have what is applied.
     LogPosition own = applied.get();
     if (restoredTerm > 0) {
@@ -221,6 +236,11 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
         compare(request, own, request.getEntries(i).getTerm(), request.getEntries(i).getIndex());
       }
     }
+    requireNoDivergence();
+  }
+
+  /** After a conflict, refuses everything: the log may be the only copy of acknowledged writes. */
+  private void requireNoDivergence() throws IOException {
     Damage found = divergence;
     if (found != null) {
       lifecycle.report(new Event.DamageFound(found));
@@ -272,8 +292,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
       }
       return;
     }
-    if (request.getLeaderTerm() == checkedLeaderTerm
-        || raft.lastIndex().getAsLong() > own.index()) {
+    if (!isUnchecked(request.getLeaderTerm(), own)) {
       return;
     }
     if (request.getCommitInfosCount() == 0) {
@@ -288,6 +307,14 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
       }
     }
     checkedLeaderTerm = request.getLeaderTerm();
+  }
+
+  /** Whether this node has only its restored state, and has yet to accept that leader. */
+  private boolean isUnchecked(long leaderTerm, LogPosition own) {
+    return restoredTerm > 0
+        && own.term() == RestoredLog.STATE_TERM
+        && leaderTerm != checkedLeaderTerm
+        && raft.lastIndex().getAsLong() <= own.index();
   }
 
   /**
@@ -305,9 +332,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   }
 
   /** A restored node that has had no leader yet elects no log from before its restore. */
-  @Override
-  public void check(RequestVoteRequestProto request) throws IOException {
-    requireSameCluster(request.getServerRequest());
+  private void requireLogSinceRestore(RequestVoteRequestProto request) throws IOException {
     long lastTerm = request.getCandidateLastEntry().getTerm();
     if (applied.get().term() == RestoredLog.STATE_TERM
         && lastTerm > RestoredLog.STATE_TERM

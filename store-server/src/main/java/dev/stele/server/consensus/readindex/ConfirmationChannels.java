@@ -14,6 +14,7 @@ import dev.stele.proto.peer.v1.PeerGrpc.PeerStub;
 import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQueries;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Introduction;
@@ -41,6 +42,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +62,7 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   private volatile @Nullable List<NodeAddress> followed;
   private volatile int followedTls;
   private final PeerChannels channels = new PeerChannels("stele-confirm");
+  private volatile Supplier<Optional<ClusterIdentity>> history = Optional::empty;
   private boolean closed;
 
   public ConfirmationChannels(PeerIdentity identity, String groupId, Ticker ticker, NodeTls tls) {
@@ -67,6 +70,11 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
     this.identity = identity;
     this.groupId = groupId;
     this.ticker = ticker;
+  }
+
+  /** Names this node's history in quorum checks, so that no node of another one confirms them. */
+  public void useHistory(Supplier<Optional<ClusterIdentity>> own) {
+    history = own;
   }
 
   /** Makes the cluster's nodes reachable from now on, and follows membership changes. */
@@ -129,15 +137,15 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
       return CompletableFuture.failedFuture(
           new IllegalStateException("the address of " + member + " is unknown"));
     }
-    ConfirmTermRequest request =
+    ConfirmTermRequest.Builder request =
         ConfirmTermRequest.newBuilder()
             .setGroupId(groupId)
             .setFrom(identity.memberId())
             .setTo(member)
-            .setTerm(term)
-            .build();
+            .setTerm(term);
+    history.get().ifPresent(own -> request.setClusterId(own.clusterId()).setEpoch(own.epoch()));
     return link.<ConfirmTermResponse>call(
-            deadlineNanos, (peer, observer) -> peer.confirmTerm(request, observer))
+            deadlineNanos, (peer, observer) -> peer.confirmTerm(request.build(), observer))
         .thenApply(
             answer -> new TermAnswer(answer.getGroupId(), answer.getMember(), answer.getTerm()));
   }

@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -85,22 +86,22 @@ final class HistoryGuardTest {
   @CsvSource({"6, 100", "6, 40", "4, 100", "4, 120"})
   void refusesEveryLeaderAfterOneThatLacksItsEntry(long term, long index) {
     HistoryGuard guard = guard(new LogPosition(5, 100), 0);
-    assertThatThrownBy(() -> guard.check(append(6, term, index)))
+    assertThatThrownBy(() -> receive(guard, append(6, term, index)))
         .hasMessageContaining("committed entry 100");
     assertThat(reported)
         .singleElement()
         .isInstanceOfSatisfying(
             Event.DamageFound.class,
             found -> assertThat(found.damage().kind()).isEqualTo(Damage.Kind.AHEAD));
-    assertThatThrownBy(() -> guard.check(append(7, 7, 200))).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> receive(guard, append(7, 7, 200))).isInstanceOf(IOException.class);
   }
 
   @Test
   void restoredNodeElectsNoLogFromBeforeItsRestore() throws IOException {
     HistoryGuard guard = guard(new LogPosition(1, 3), 500);
-    guard.check(vote(1));
-    guard.check(vote(501));
-    assertThatThrownBy(() -> guard.check(vote(320))).hasMessageContaining("earlier restore");
+    receive(guard, vote(1));
+    receive(guard, vote(501));
+    assertThatThrownBy(() -> receive(guard, vote(320))).hasMessageContaining("earlier restore");
   }
 
   @Test
@@ -110,11 +111,11 @@ final class HistoryGuardTest {
         RaftRpcRequestProto.parseFrom(
             guard("b", applied, 0).stamp(RaftRpcRequestProto.getDefaultInstance()).toByteArray());
     AppendEntriesRequestProto append = append(6, 6, 100).toBuilder().setServerRequest(sent).build();
-    guard("b", applied, 0).check(append);
+    receive(guard("b", applied, 0), append);
 
     HistoryGuard other = guard("a", applied, 0);
-    assertThatThrownBy(() -> other.check(append)).hasMessageContaining("data of cluster b");
-    assertThatThrownBy(() -> other.check(vote(6).toBuilder().setServerRequest(sent).build()))
+    assertThatThrownBy(() -> receive(other, append)).hasMessageContaining("data of cluster b");
+    assertThatThrownBy(() -> receive(other, vote(6).toBuilder().setServerRequest(sent).build()))
         .hasMessageContaining("data of cluster b");
   }
 
@@ -128,7 +129,7 @@ final class HistoryGuardTest {
     assertThat(guard.foreignPeer()).isEmpty();
 
     assertThatThrownBy(
-            () -> guard.check(append(6, 6, 100).toBuilder().setServerRequest(sent).build()))
+            () -> receive(guard, append(6, 6, 100).toBuilder().setServerRequest(sent).build()))
         .hasMessageContaining("it has epoch 7");
     assertThat(guard.foreignPeer()).isPresent();
     nanos.addAndGet(HistoryGuard.FOREIGN_FOR.toNanos());
@@ -153,7 +154,7 @@ final class HistoryGuardTest {
     HistoryGuard guard = guard(new ClusterIdentity("a", NOW - ownAge), applied, 5);
 
     assertThatThrownBy(
-            () -> guard.check(append(6, 6, 100).toBuilder().setServerRequest(sent).build()))
+            () -> receive(guard, append(6, 6, 100).toBuilder().setServerRequest(sent).build()))
         .isInstanceOf(IOException.class);
 
     assertThat(reported.contains(new Event.DamageFound(Damage.claimed("")))).isEqualTo(stops);
@@ -163,11 +164,11 @@ final class HistoryGuardTest {
   @Test
   void restoredNodeFollowsNoLeaderThatHasSeenItCommit() throws IOException {
     HistoryGuard guard = guard(new LogPosition(1, 3), 500);
-    assertThatThrownBy(() -> guard.check(knowing(400, 9))).hasMessageContaining("already run");
-    assertThatThrownBy(() -> guard.check(append(400, 1, 3))).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> receive(guard, knowing(400, 9))).hasMessageContaining("already run");
+    assertThatThrownBy(() -> receive(guard, append(400, 1, 3))).isInstanceOf(IOException.class);
 
-    guard.check(knowing(501, 3));
-    guard.check(append(501, 1, 3));
+    receive(guard, knowing(501, 3));
+    receive(guard, append(501, 1, 3));
     assertThat(reported).isEmpty();
 
     // It has crashed before its store's first flush.
@@ -189,8 +190,33 @@ final class HistoryGuardTest {
                 nanos::get)
             .stamp(RaftRpcRequestProto.getDefaultInstance());
     HistoryGuard old = guard(new LogPosition(6, 100), 5);
-    assertThatThrownBy(() -> old.check(append(9, 1, 3).toBuilder().setServerRequest(sent).build()))
+    assertThatThrownBy(
+            () -> receive(old, append(9, 1, 3).toBuilder().setServerRequest(sent).build()))
         .hasMessageContaining("has not begun one");
+  }
+
+  @Test
+  void restoredNodeInstallsNoSnapshotOfALeaderThatItRefuses() throws IOException {
+    HistoryGuard guard = guard(new LogPosition(1, 3), 500);
+    RaftRpcRequestProto unstamped = RaftRpcRequestProto.getDefaultInstance();
+    InstallSnapshotRequestProto notice =
+        InstallSnapshotRequestProto.newBuilder().setLeaderTerm(501).build();
+    assertThatThrownBy(() -> receive(guard, knowing(501, 9))).hasMessageContaining("already run");
+    assertThatThrownBy(() -> guard.admit(unstamped, notice)).hasMessageContaining("not accepted");
+
+    receive(guard, knowing(501, 3));
+    guard.admit(unstamped, notice);
+  }
+
+  private static void receive(HistoryGuard guard, AppendEntriesRequestProto request)
+      throws IOException {
+    guard.admit(request.getServerRequest(), request);
+    guard.check(request);
+  }
+
+  private static void receive(HistoryGuard guard, RequestVoteRequestProto request)
+      throws IOException {
+    guard.admit(request.getServerRequest(), request);
   }
 
   private static AppendEntriesRequestProto knowing(long leaderTerm, long followerCommit) {

@@ -379,38 +379,71 @@ final class InboundConnections {
         case APPEND -> {
           int bytes = frame.readableBytes();
           AppendEntriesRequestProto request = caller.appends.parse(frame);
-          checkAddresses(caller, request.getServerRequest());
           pacer.received(bytes, request.getEntriesCount() == 0);
           long now = settings.ticker().nanos();
-          caller.arrive(() -> append(new Append(caller, call, request, now)));
+          admit(
+              caller,
+              call,
+              checked(caller, request.getServerRequest()),
+              request,
+              () -> append(new Append(caller, call, request, now)));
         }
         case VOTE -> {
           RequestVoteRequestProto request =
               RequestVoteRequestProto.parser().parseFrom(frame.nioBuffer());
-          checkAddresses(caller, request.getServerRequest());
-          caller.arrive(() -> work(caller, call, () -> vote(request)));
+          admit(
+              caller,
+              call,
+              checked(caller, request.getServerRequest()),
+              request,
+              () -> work(caller, call, () -> voter.vote(request)));
         }
         case ELECTION -> {
           StartLeaderElectionRequestProto request =
               StartLeaderElectionRequestProto.parser().parseFrom(frame.nioBuffer());
-          checkAddresses(caller, request.getServerRequest());
-          caller.arrive(() -> work(caller, call, () -> stand(request)));
+          admit(
+              caller,
+              call,
+              checked(caller, request.getServerRequest()),
+              request,
+              () -> work(caller, call, () -> stand(request)));
         }
         case INSTALL -> {
           InstallSnapshotRequestProto request =
               InstallSnapshotRequestProto.parser().parseFrom(frame.nioBuffer());
-          checkAddresses(caller, request.getServerRequest());
-          caller.arrive(
+          admit(
+              caller,
+              call,
+              checked(caller, request.getServerRequest()),
+              request,
               () -> work(caller, call, () -> settings.installs().installRequested(request)));
         }
-        case TERM -> caller.arrive(() -> caller.answer(call, term()));
+        case TERM -> {
+          // Empty up to release 0.5.0.
+          RaftRpcRequestProto request = RaftRpcRequestProto.parser().parseFrom(frame.nioBuffer());
+          admit(caller, call, request, request, () -> caller.answer(call, term()));
+        }
         default -> throw new IOException(kind + " is not a valid request");
       }
     }
 
-    private MessageLite vote(RequestVoteRequestProto request) throws IOException {
-      settings.history().check(request);
-      return voter.vote(request);
+    /** Every request passes here, so a node of another history gets no response that counts. */
+    private void admit(
+        InboundConnection caller,
+        long call,
+        RaftRpcRequestProto addresses,
+        MessageLite request,
+        Runnable serve) {
+      caller.arrive(
+          () -> {
+            try {
+              settings.history().admit(addresses, request);
+            } catch (IOException | RuntimeException e) {
+              caller.fail(call, e);
+              return;
+            }
+            serve.run();
+          });
     }
 
     /** The index carries this node's wall clock. Release 0.4.0 leaves it at 0, and ignores it. */
@@ -436,7 +469,7 @@ final class InboundConnections {
      * Checks that the request's sender is the caller, its recipient is this node, and it is for
      * this cluster.
      */
-    private void checkAddresses(InboundConnection caller, RaftRpcRequestProto request)
+    private RaftRpcRequestProto checked(InboundConnection caller, RaftRpcRequestProto request)
         throws IOException {
       if (!request.getRequestorId().equals(caller.nodeBytes)
           || !request.getReplyId().equals(self)
@@ -446,6 +479,7 @@ final class InboundConnections {
                 + caller.node()
                 + " sent a request with the wrong sender, recipient or Raft group");
       }
+      return request;
     }
 
     private void append(Append append) {

@@ -204,16 +204,12 @@ final class OutboundConnection {
    * Asks the peer for its term and its wall clock. Fails at once when there is no connection, or
    * when the peer is of an older release and does not know the question. Any thread.
    */
-  CompletableFuture<TermIndexProto> askTerm() {
+  CompletableFuture<TermIndexProto> askTerm(MessageLite request) {
     Reply<TermIndexProto> reply = new Reply<>();
     Runnable query =
         () -> {
           if (answersTerm) {
-            call(
-                FrameKind.TERM,
-                TermIndexProto.getDefaultInstance(),
-                TermIndexProto.parser(),
-                reply);
+            call(FrameKind.TERM, request, TermIndexProto.parser(), reply);
             flush();
           } else {
             reply.failed(

@@ -33,6 +33,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
@@ -239,9 +240,7 @@ final class RaftTransport implements RaftServerRpc {
       return ask(
           request.getServerRequest().getReplyId(),
           FrameKind.VOTE,
-          request.toBuilder()
-              .setServerRequest(settings.history().stamp(request.getServerRequest()))
-              .build(),
+          stamped(request),
           RequestVoteReplyProto.parser(),
           Math.max(settings.askNanos(), roundNanos));
     } catch (InterruptedIOException roundEnded) {
@@ -250,6 +249,12 @@ final class RaftTransport implements RaftServerRpc {
       }
       throw roundEnded;
     }
+  }
+
+  private RequestVoteRequestProto stamped(RequestVoteRequestProto request) {
+    return request.toBuilder()
+        .setServerRequest(settings.history().stamp(request.getServerRequest()))
+        .build();
   }
 
   /**
@@ -266,7 +271,8 @@ final class RaftTransport implements RaftServerRpc {
         OutboundConnection connection =
             connection(RaftPeerId.valueOf(query.getServerRequest().getReplyId()));
         asked.put(
-            connection, connection.ask(FrameKind.VOTE, query, RequestVoteReplyProto.parser()));
+            connection,
+            connection.ask(FrameKind.VOTE, stamped(query), RequestVoteReplyProto.parser()));
       } catch (IOException unknown) {
         LOG.atDebug()
             .addKeyValue("node", settings.selfId())
@@ -299,7 +305,11 @@ final class RaftTransport implements RaftServerRpc {
   /** Asks a peer for its term; fails when that can't be done over this transport. Any thread. */
   CompletableFuture<TermIndexProto> askTerm(String peer) {
     try {
-      return connection(RaftPeerId.valueOf(peer)).askTerm();
+      RaftRpcRequestProto from =
+          RaftRpcRequestProto.newBuilder()
+              .setRequestorId(ByteString.copyFromUtf8(settings.identity().raftId()))
+              .build();
+      return connection(RaftPeerId.valueOf(peer)).askTerm(settings.history().stamp(from));
     } catch (IOException unknown) {
       return CompletableFuture.failedFuture(unknown);
     }
@@ -367,7 +377,9 @@ final class RaftTransport implements RaftServerRpc {
     return ask(
         request.getServerRequest().getReplyId(),
         FrameKind.ELECTION,
-        request,
+        request.toBuilder()
+            .setServerRequest(settings.history().stamp(request.getServerRequest()))
+            .build(),
         StartLeaderElectionReplyProto.parser(),
         settings.askNanos());
   }
@@ -378,7 +390,9 @@ final class RaftTransport implements RaftServerRpc {
     return ask(
         request.getServerRequest().getReplyId(),
         FrameKind.INSTALL,
-        request,
+        request.toBuilder()
+            .setServerRequest(settings.history().stamp(request.getServerRequest()))
+            .build(),
         InstallSnapshotReplyProto.parser(),
         settings.askNanos());
   }

@@ -14,7 +14,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
  * The settings of a node's transport.
@@ -107,9 +107,11 @@ public record TransportSettings(
       return addresses;
     }
 
-    default void check(AppendEntriesRequestProto request) throws IOException {}
+    /** Checks a request of any type when it arrives. Earlier releases stamp only some, or none. */
+    default void admit(RaftRpcRequestProto addresses, MessageLite request) throws IOException {}
 
-    default void check(RequestVoteRequestProto request) throws IOException {}
+    /** Compares an admitted append with this node's log, right before Ratis gets it. */
+    default void check(AppendEntriesRequestProto request) throws IOException {}
 
     /** A peer that knows the cluster secret was refused, because it is of another Raft group. */
     default void refusedOtherGroup(String peer) {}
