@@ -105,7 +105,12 @@ public final class RocksStateStore implements StateStore {
       Position reclaimed) {
     database = live.database();
     checkpoints = new CheckpointWriter(this, layout, FileHash.resting(Ticker.SYSTEM));
-    intake = new CheckpointReceiver(this, layout, live.number() + 1, FileHash.quick());
+    intake =
+        new CheckpointReceiver(
+            this,
+            new StoreDirectory(database.anchoredParent(), layout.disk()),
+            live.number() + 1,
+            FileHash.quick());
     long shareBytes =
         Math.min(settings.writeBufferBytes() / BUFFERS_SHARE, settings.heapBytes() / HEAP_SHARE);
     memTableBytes = Math.min(shareBytes, WRITE_BACK_BYTES);

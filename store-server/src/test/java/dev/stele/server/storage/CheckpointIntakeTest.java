@@ -175,6 +175,24 @@ final class CheckpointIntakeTest {
   }
 
   @Test
+  void aDownloadKeepsTheDatabaseOfAVolumeThatIsMountedLate() throws Exception {
+    Path volume = directory.resolve("volume");
+    try (RocksStateStore earlier = Copying.open(volume)) {
+      Copying.copy(ahead, earlier.intake());
+    }
+    // It now uses db-2, which is also the name for the running store's download.
+    Copying.open(volume).close();
+    Files.move(directory.resolve("store"), directory.resolve("covered"));
+    Files.move(volume, directory.resolve("store"));
+
+    assertThatThrownBy(() -> store.intake().begin(ahead.manifest()))
+        .isInstanceOf(IOException.class);
+
+    reopen();
+    assertThat(StateDigest.of(store)).isEqualTo(aheadDigest);
+  }
+
+  @Test
   void nodeThatCaughtUpByItselfKeepsItsState() throws Exception {
     Copying.copy(ahead, store.intake());
     Copying.follow(store, AHEAD);

@@ -13,14 +13,14 @@ import java.nio.file.attribute.BasicFileAttributes;
  * that is mounted late.
  *
  * <p>The path leads through an empty subdirectory, the anchor, which is named after the device and
- * inode. No other directory has it, not even a copy once that has been opened.
+ * inode. Only a copy of the directory can have it too, until that copy is opened.
  */
 final class AnchoredPath {
   private static final String PREFIX = "anchor-";
 
   private AnchoredPath() {}
 
-  static String of(Path directory) throws IOException {
+  static Path of(Path directory) throws IOException {
     Object key = Files.readAttributes(directory, BasicFileAttributes.class).fileKey();
     Path anchor = directory.resolve(PREFIX + String.valueOf(key).replaceAll("[^A-Za-z0-9]", ""));
     try (DirectoryStream<Path> earlier = Files.newDirectoryStream(directory, PREFIX + "*")) {
@@ -30,11 +30,6 @@ final class AnchoredPath {
         }
       }
     }
-    return Files.createDirectories(anchor).resolve("..").toString();
-  }
-
-  /** A message of RocksDB with ordinary paths. */
-  static String plain(String message) {
-    return message.replaceAll("/" + PREFIX + "[A-Za-z0-9]+/\\.\\.", "");
+    return Files.createDirectories(anchor).resolve("..");
   }
 }

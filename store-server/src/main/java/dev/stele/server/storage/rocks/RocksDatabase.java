@@ -68,6 +68,7 @@ import org.rocksdb.WriteOptions;
  */
 public final class RocksDatabase implements AutoCloseable {
   private final Path directory;
+  private final Path anchored;
   private final Deque<AbstractNativeReference> owned = new ArrayDeque<>();
   private final Map<ColumnFamily, ColumnFamilyHandle> families = new EnumMap<>(ColumnFamily.class);
   private final Map<ColumnFamily, ColumnFamilyOptions> optionsOf =
@@ -85,7 +86,7 @@ public final class RocksDatabase implements AutoCloseable {
   private RocksDatabase(Path directory, StorageSettings settings, long fileBytes)
       throws IOException, RocksDBException {
     this.directory = directory;
-    String path = AnchoredPath.of(directory);
+    anchored = AnchoredPath.of(directory);
     limits = new SpaceLimits(settings.reserveBytes());
     boolean startsPaused = usableBytes() - limits.marginBytes() < fileBytes;
     gate = new CompactionGate(this, limits, startsPaused);
@@ -106,7 +107,7 @@ public final class RocksDatabase implements AutoCloseable {
     }
     List<ColumnFamilyHandle> handles = new ArrayList<>();
     try {
-      rocks = own(RocksDB.open(options, path, descriptors, handles));
+      rocks = own(RocksDB.open(options, anchored.toString(), descriptors, handles));
     } catch (RocksDBException e) {
       releaseOwned();
       throw e;
@@ -166,6 +167,11 @@ public final class RocksDatabase implements AutoCloseable {
 
   public Path directory() {
     return directory;
+  }
+
+  /** The parent of {@link #directory}, by a path that never leads into another volume. */
+  public Path anchoredParent() {
+    return anchored.resolve("..");
   }
 
   /** RocksDB's number of {@code family}. */
@@ -511,13 +517,7 @@ public final class RocksDatabase implements AutoCloseable {
             : " (%s, %s)".formatted(e.getStatus().getCode(), e.getStatus().getSubCode());
     boolean disk = e.getStatus() != null && e.getStatus().getCode() == Status.Code.IOError;
     return new StoreFault(
-        "cannot "
-            + doing
-            + " "
-            + directory
-            + ": "
-            + AnchoredPath.plain(String.valueOf(e.getMessage()))
-            + status,
+        "cannot " + doing + " " + directory + ": " + e.getMessage() + status,
         // An IOException as the cause lets callers recognise faults of the disk without knowing
         // RocksDB.
         disk ? new IOException(e.getMessage(), e) : e);

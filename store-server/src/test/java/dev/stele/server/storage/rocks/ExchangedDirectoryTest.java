@@ -38,7 +38,7 @@ final class ExchangedDirectoryTest {
       if (flushesAgain) {
         assertThatThrownBy(() -> flush(database, 1))
             .isInstanceOf(StoreFault.class)
-            .hasMessageContaining(path.resolve("0").toString());
+            .hasMessageContaining(path.toString());
       }
     }
 
