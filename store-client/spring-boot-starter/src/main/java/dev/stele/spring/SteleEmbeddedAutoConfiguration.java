@@ -141,7 +141,7 @@ public class SteleEmbeddedAutoConfiguration {
      */
     private static boolean usesNodeCertificate(StoreConfig.Tls tls, Environment environment) {
       if (tls.mode() != NodeTls.Mode.ALLOW) {
-        return !tls.cert().isEmpty();
+        return tls.mode() == NodeTls.Mode.REQUIRE;
       }
       String property = "stele.tls.use-node-certificate";
       BindResult<Boolean> chosen = Binder.get(environment).bind(property, Boolean.class);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import dev.stele.server.boot.SetAside;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.Marker;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -115,18 +118,24 @@ public final class SteleNode implements AutoCloseable {
   }
 
   /**
-   * Every start writes the marker. Without it the node could form a new cluster, and would damage
-   * data that is put back while it runs.
+   * Every start writes the marker. Without it the node could form a new cluster, unless it has set
+   * its data aside to rejoin.
    */
   private void requireData() throws IOException {
     boolean mayFound = !config.cluster().join() && !config.relay().isOn();
-    if (mayFound && !Marker.NODE.exists(config.node().dataDir())) {
+    Path data = config.node().dataDir();
+    if (mayFound && !Marker.NODE.exists(data) && !isRejoining(data)) {
       throw new IllegalStateException(
-          config.node().dataDir()
-              + " has lost its data, and the node could form a new, empty cluster. Put the data"
-              + " back. If it is gone and the other nodes have a quorum, restart the application"
+          data
+              + " has lost its data, and the node could form a new, empty cluster. Mount its volume,"
+              + " or stop the application and copy the data back. If it is gone and the other nodes have a quorum, restart the application"
               + " with stele.embedded.settings.cluster.join=true; otherwise restore a backup");
     }
+  }
+
+  private static boolean isRejoining(Path data) throws IOException {
+    return Files.isDirectory(data)
+        && (Files.exists(data.resolve(SetAside.UNFINISHED)) || !SetAside.list(data).isEmpty());
   }
 
   /** Transfers leadership, waits for requests in flight, and stops the node. */

@@ -143,6 +143,25 @@ final class EmbeddedNodeIT {
 
   @Test
   @Tag("integration")
+  void aNodeThatWasSettingItsDataAsideRestarts() {
+    Path volume = data.resolve("volume");
+    node()
+        .withPropertyValues("stele.embedded.data-dir=" + volume)
+        .run(
+            context -> {
+              SteleNode node = context.getBean(SteleNode.class);
+              Files.move(volume, data.resolve("away"));
+              await()
+                  .atMost(TIMEOUT)
+                  .until(() -> node.whyNotReady().orElse("").contains("has lost its data"));
+
+              Files.createDirectories(volume.resolve("set-aside-20270101T000000.000Z"));
+              await().atMost(TIMEOUT).until(() -> node.restarts() == 1);
+            });
+  }
+
+  @Test
+  @Tag("integration")
   void aHealthGroupKeepsTheNodesIndicator() {
     ApplicationContextRunner off =
         node().withPropertyValues("management.health.stele.enabled=false");
