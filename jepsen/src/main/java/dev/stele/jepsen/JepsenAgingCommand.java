@@ -105,6 +105,9 @@ public final class JepsenAgingCommand extends SandboxCommand {
       run.replaceNode();
       run.restoreBackup();
       return STABLE;
+    } catch (AgingRun.GrowthException grown) {
+      note("keeps growing: " + grown.getMessage());
+      return GROWING;
     } catch (IOException | CompletionException e) {
       note("the aging run failed: " + e.getMessage() + "; see the logs in " + folder);
       return FAILED;

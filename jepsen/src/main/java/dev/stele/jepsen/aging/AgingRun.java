@@ -180,9 +180,18 @@ public final class AgingRun {
         .toList();
   }
 
-  private static void requireSameCharge(long whenNew, long whenOld) throws IOException {
+  /** A finding of the run, as opposed to a failure to complete it. */
+  public static final class GrowthException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    GrowthException(String message) {
+      super(message);
+    }
+  }
+
+  private static void requireSameCharge(long whenNew, long whenOld) throws GrowthException {
     if (whenOld - whenNew > CHARGE_TOLERANCE_BYTES) {
-      throw new IOException(
+      throw new GrowthException(
           "idle clients are charged "
               + (whenOld >> 10)
               + " KiB, but were charged "
