@@ -60,7 +60,19 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
    * @param cluster empty if it is not known yet
    * @param epoch 0 or 1 elements, as in a request
    */
-  private record Known(ByteString cluster, List<Long> epoch) {}
+  private record Known(ByteString cluster, List<Long> epoch, UnknownFieldSet stamp) {
+    Known(ByteString cluster, List<Long> epoch) {
+      this(cluster, epoch, fields(cluster, epoch));
+    }
+
+    private static UnknownFieldSet fields(ByteString cluster, List<Long> epoch) {
+      UnknownFieldSet.Builder fields =
+          UnknownFieldSet.newBuilder()
+              .addField(CLUSTER_FIELD, Field.newBuilder().addLengthDelimited(cluster).build());
+      epoch.forEach(it -> fields.addField(EPOCH_FIELD, Field.newBuilder().addVarint(it).build()));
+      return fields.build();
+    }
+  }
 
   private record Refusal(String why, long nanos) {}
 
@@ -113,16 +125,9 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
   @Override
   public RaftRpcRequestProto stamp(RaftRpcRequestProto addresses) {
     Known own = known();
-    if (own.cluster().isEmpty()) {
-      return addresses;
-    }
-    UnknownFieldSet.Builder fields =
-        UnknownFieldSet.newBuilder()
-            .addField(CLUSTER_FIELD, Field.newBuilder().addLengthDelimited(own.cluster()).build());
-    own.epoch()
-        .forEach(
-            epoch -> fields.addField(EPOCH_FIELD, Field.newBuilder().addVarint(epoch).build()));
-    return addresses.toBuilder().setUnknownFields(fields.build()).build();
+    return own.cluster().isEmpty()
+        ? addresses
+        : addresses.toBuilder().setUnknownFields(own.stamp()).build();
   }
 
   /** Either node may be the one with the real data, so neither calls itself corrupt. */

@@ -118,6 +118,7 @@ final class InboundConnections {
    */
   static final class InboundConnection {
     private final AppendParser appends = new AppendParser();
+    private final TermQueryParser termQueries = new TermQueryParser();
     private final String node;
     private final ByteString nodeBytes;
     private final String selfId;
@@ -420,7 +421,7 @@ final class InboundConnections {
         }
         case TERM -> {
           // Empty up to release 0.5.0.
-          RaftRpcRequestProto request = RaftRpcRequestProto.parser().parseFrom(frame.nioBuffer());
+          RaftRpcRequestProto request = caller.termQueries.parse(frame);
           admit(caller, call, request, request, () -> caller.answer(call, term()));
         }
         default -> throw new IOException(kind + " is not a valid request");

@@ -306,9 +306,7 @@ final class RaftTransport implements RaftServerRpc {
   CompletableFuture<TermIndexProto> askTerm(String peer) {
     try {
       RaftRpcRequestProto from =
-          RaftRpcRequestProto.newBuilder()
-              .setRequestorId(ByteString.copyFromUtf8(settings.identity().raftId()))
-              .build();
+          RaftRpcRequestProto.newBuilder().setRequestorId(server.getId().toByteString()).build();
       return connection(RaftPeerId.valueOf(peer)).askTerm(settings.history().stamp(from));
     } catch (IOException unknown) {
       return CompletableFuture.failedFuture(unknown);
