@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.junit.jupiter.api.Tag;
@@ -45,6 +46,36 @@ final class FailedAppenderTest {
       assertThat(RatisSenders.of(leader.consensus.raft()))
           .anyMatch(sender -> sender.onFollowerTerm(later));
       cluster.write("config/third", "3");
+    }
+  }
+
+  /** The response has no term, so the index may be one of another history. */
+  @Test
+  void snapshotResponseCountsOnlyOnceAHeartbeatHasConfirmedIt() throws Exception {
+    try (TestCluster cluster =
+        new TestCluster.Plan(directory).settings(SteadyLeader::with).start()) {
+      LogAppender sender = RatisSenders.of(cluster.leader().consensus.raft()).get(0);
+      FollowerInfo follower = sender.getFollower();
+      TestNode away = cluster.node(follower.getId().toString());
+      away.stop();
+      cluster.write("config/first", "1");
+      long last = sender.getRaftLog().getLastCommittedIndex();
+
+      for (long reported : List.of(last + 1_000, last)) {
+        RatisSenders.reportInstalled(sender, reported);
+        assertThat(follower.getMatchIndex()).isLessThan(last);
+        assertThat(follower.getNextIndex()).isLessThanOrEqualTo(sender.getRaftLog().getNextIndex());
+      }
+
+      away.start();
+      await().atMost(TestNode.MAX_WAIT).until(() -> follower.getMatchIndex() >= last);
+      cluster.awaitEqualStates();
+
+      // As after an installation on an idle cluster: there is no entry left to acknowledge.
+      long end = follower.getMatchIndex();
+      follower.setSnapshotIndex(0);
+      RatisSenders.reportInstalled(sender, end);
+      await().atMost(TestNode.MAX_WAIT).until(() -> follower.getMatchIndex() >= end);
     }
   }
 

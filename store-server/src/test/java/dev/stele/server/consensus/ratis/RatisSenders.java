@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.stream.Stream;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LogAppender;
 
 /** Gives tests the threads that send a leader's log to its followers, to make them fail. */
@@ -47,6 +48,16 @@ public final class RatisSenders {
   /** Whether the thread of {@code sender} has begun to handle what {@link #reportTerm} told. */
   public static boolean hasHeard(LogAppender sender) throws ReflectiveOperationException {
     return field(sender, "laterTerm").getLong(sender) < 0;
+  }
+
+  /** Gives {@code sender} the response of a follower that needs no snapshot up to {@code index}. */
+  public static void reportInstalled(LogAppender sender, long index)
+      throws ReflectiveOperationException {
+    Object notifier = field(sender, "notifier").get(sender);
+    Method method =
+        notifier.getClass().getDeclaredMethod("installed", FollowerInfo.class, long.class);
+    method.setAccessible(true);
+    method.invoke(notifier, sender.getFollower(), index);
   }
 
   private static Object call(Object target, String name) throws ReflectiveOperationException {

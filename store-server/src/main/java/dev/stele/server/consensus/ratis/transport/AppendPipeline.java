@@ -117,8 +117,12 @@ final class AppendPipeline {
     /** The follower has answered a message that was sent at {@code sentNanos}. */
     void answered(long sentNanos);
 
-    /** The follower has accepted an append. */
-    void taken(AppendEntriesReplyProto reply, boolean heartbeat);
+    /**
+     * The follower has accepted an append.
+     *
+     * @param match the last entry of the leader that the response proves it to have; -1 if none
+     */
+    void taken(AppendEntriesReplyProto reply, boolean heartbeat, long match);
 
     /** The response has been handled. */
     void dealtWith(AppendEntriesReplyProto reply);
@@ -163,6 +167,10 @@ final class AppendPipeline {
   static final class Sent {
     private final long run;
     private final long first;
+
+    /** The previous entry, whose term the follower checks; -1 if the request names none. */
+    private final long checked;
+
     private final boolean heartbeat;
     private final long nanos;
     private final long bytes;
@@ -176,6 +184,7 @@ final class AppendPipeline {
       this.run = run;
       this.heartbeat = request.isHeartbeat();
       this.first = heartbeat ? -1 : request.entries().get(0).getIndex();
+      this.checked = request.previousTerm() == AppendRequest.NO_TERM ? -1 : request.previousIndex();
       this.nanos = nanos;
       this.bytes = heartbeat ? 0 : request.size();
       this.bytesInFlight = bytesAhead + bytes;
@@ -363,7 +372,12 @@ final class AppendPipeline {
     leading.answered(sent.nanos);
     switch (reply.getResult()) {
       case SUCCESS -> {
-        leading.taken(reply, sent.heartbeat);
+        // A checked entry may not be on the follower's disk yet, and its commit index has no term.
+        long match =
+            sent.heartbeat
+                ? Math.min(sent.checked, reply.getFollowerCommit())
+                : reply.getMatchIndex();
+        leading.taken(reply, sent.heartbeat, match);
         succeeded(sent, reply);
       }
       case NOT_LEADER -> leading.laterTerm(reply.getTerm());

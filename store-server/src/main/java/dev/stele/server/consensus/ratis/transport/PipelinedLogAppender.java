@@ -405,13 +405,13 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   @Override
-  public void taken(AppendEntriesReplyProto reply, boolean heartbeat) {
+  public void taken(AppendEntriesReplyProto reply, boolean heartbeat, long match) {
     // Ratis's own method would also serve its watch requests, which Stele never makes.
     getFollower().updateCommitIndex(reply.getFollowerCommit());
-    // A node that is added at the second attempt may need no entry. What it has committed matches.
     boolean joining = getLeaderState().isFollowerBootstrapping(getFollower());
-    long match = heartbeat ? reply.getFollowerCommit() : reply.getMatchIndex();
-    if ((!heartbeat || joining) && getFollower().updateMatchIndex(match)) {
+    // A node may need no entry after a snapshot, or when it is added at the second attempt.
+    boolean counts = !heartbeat || joining || match() < notifier.installed();
+    if (counts && getFollower().updateMatchIndex(match)) {
       if (match >= next()) {
         getFollower().updateNextIndex(match + 1);
       }

@@ -113,7 +113,7 @@ final class SnapshotNotifier {
    * more than the log keeps otherwise, and it would then need one snapshot after another.
    */
   void keepBacklog() {
-    long match = appender.getFollower().getMatchIndex();
+    long match = Math.max(installed, appender.getFollower().getMatchIndex());
     if (match >= appender.getRaftLog().getLastCommittedIndex()) {
       progress = OptionalLong.empty();
     } else if (progress.isPresent() && match > heldFrom) {
@@ -146,19 +146,20 @@ final class SnapshotNotifier {
 
   /**
    * The last entry that the follower reported in response to a snapshot notification; -1 before
-   * that. The entry is committed, so the next append needs no consistency check. Ratis's own record
-   * of it starts at 0.
+   * that. If the log begins right after it, the next append names no previous entry.
    */
   long installed() {
     return installed;
   }
 
+  /**
+   * The index has no term, and may be one of another history. So it only says where to resume, and
+   * the follower's check of the next append decides what matches.
+   */
   private void installed(FollowerInfo follower, long index) {
     installed = index;
-    follower.setSnapshotIndex(index);
     follower.setAttemptedToInstallSnapshot();
-    appender.getLeaderState().onFollowerCommitIndex(follower, index);
-    follower.updateNextIndex(index + 1);
+    follower.setNextIndex(Math.min(index + 1, appender.getRaftLog().getNextIndex()));
   }
 
   /**

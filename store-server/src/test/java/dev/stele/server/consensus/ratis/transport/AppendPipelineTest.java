@@ -65,6 +65,15 @@ final class AppendPipelineTest {
   }
 
   @Test
+  void heartbeatWithoutAPreviousEntryProvesNoMatch() {
+    SimFollower world = new SimFollower(new Random(1));
+    world.joinFromAnotherHistory(4);
+    world.runFor(2_000_000_000);
+    assertThat(world.sentHeartbeats).isPositive();
+    assertThat(world.match()).isEqualTo(-1);
+  }
+
+  @Test
   void appendsArePipelined() {
     SimFollower world = following();
     world.silent = true;

@@ -58,6 +58,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   private long lastAnswered;
   private long lastHeartbeat;
   private long next;
+  private boolean purged;
   private long match = -1;
   private long commit = -1;
   private long followersCommit = -1;
@@ -105,6 +106,13 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     breaking = 0;
     failing = 0;
     leadersTerms.add(LEADERS_TERM);
+  }
+
+  /** It joins with all of its log committed, and the leader has purged what they could compare. */
+  void joinFromAnotherHistory(int entries) {
+    purged = true;
+    begin(0, entries);
+    followersCommit = terms.size() - 1L;
   }
 
   /** It starts again without its last entries, though it said that it has them. */
@@ -260,7 +268,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
 
   @Override
   public @Nullable AppendRequest entries(long maxBytes) {
-    return next < leadersTerms.size()
+    return next < leadersTerms.size() && !purged
         ? request(Math.min(leadersTerms.size(), next + MOST_OF_AN_APPEND))
         : null;
   }
@@ -292,7 +300,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     }
     return new AppendRequest(
         AppendEntriesRequestProto.newBuilder().setLeaderTerm(LEADERS_TERM).build().toByteString(),
-        next > 0 ? leadersTerms.get((int) next - 1) : AppendRequest.NO_TERM,
+        next > 0 && !purged ? leadersTerms.get((int) next - 1) : AppendRequest.NO_TERM,
         next - 1,
         entries,
         Math.min(commit, end - 1));
@@ -318,9 +326,9 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
-  public void taken(AppendEntriesReplyProto reply, boolean heartbeat) {
-    if (!heartbeat && reply.getMatchIndex() > match) {
-      match = reply.getMatchIndex();
+  public void taken(AppendEntriesReplyProto reply, boolean heartbeat, long proven) {
+    if ((!heartbeat || purged) && proven > match) {
+      match = proven;
       next = Math.max(next, match + 1);
       if (leadersTerms.get((int) match) == LEADERS_TERM) {
         commit = Math.max(commit, match);
