@@ -21,9 +21,10 @@ public enum Marker {
   REJOIN("REJOIN"),
   /** In {@code raft/} and {@code store/}. */
   OWNER("owner"),
-  /** In {@code raft/}, like the next two. */
+  /** In {@code raft/}, like the next three. */
   GROUP("group"),
   CLUSTER_ID("cluster-id"),
+  EPOCH("epoch"),
   RESTORED_TERM("restored-term"),
   /** Beside data that was set aside. */
   CAUSE("CAUSE"),

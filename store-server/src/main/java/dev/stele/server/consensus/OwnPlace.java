@@ -101,13 +101,10 @@ public final class OwnPlace {
     }
   }
 
-  private boolean isSameHistory(String clusterId, BelongingResponse answer) {
+  boolean isSameHistory(String clusterId, BelongingResponse answer) {
     // A node of an earlier release that stopped before its first flush knows only its group.
     return (clusterId.isEmpty() || clusterId.equals(answer.getClusterId()))
-        && raft.meta()
-            .identity()
-            .filter(own -> answer.hasEpoch() && answer.getEpoch() != own.epoch())
-            .isEmpty();
+        && !(answer.hasEpoch() && raft.hasOtherEpoch(answer.getEpoch()));
   }
 
   /**

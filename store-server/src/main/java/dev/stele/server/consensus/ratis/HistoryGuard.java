@@ -122,6 +122,10 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
     return known().cluster().toStringUtf8();
   }
 
+  boolean hasOtherEpoch(long epoch) {
+    return known().epoch().stream().anyMatch(own -> own != epoch);
+  }
+
   @Override
   public RaftRpcRequestProto stamp(RaftRpcRequestProto addresses) {
     Known own = known();

@@ -43,6 +43,21 @@ public final class RaftDirectory {
     return Marker.CLUSTER_ID.line(raft);
   }
 
+  /** Saves the epoch that a restored cluster begins, which a store also lacks until it flushes. */
+  static void noteEpoch(Path raft, long epoch) throws IOException {
+    Marker.EPOCH.write(raft, epoch + "\n");
+  }
+
+  /** What {@link #noteCluster} and {@link #noteEpoch} saved, if both did. */
+  static Optional<ClusterIdentity> identity(Path raft) throws IOException {
+    try {
+      Optional<Long> epoch = Marker.EPOCH.line(raft).map(Long::parseLong);
+      return cluster(raft).flatMap(id -> epoch.map(begun -> new ClusterIdentity(id, begun)));
+    } catch (NumberFormatException e) {
+      throw new IOException(Marker.EPOCH.in(raft) + " does not contain an epoch", e);
+    }
+  }
+
   /**
    * The group that a restored cluster begins with.
    *

@@ -17,6 +17,7 @@ import dev.stele.server.consensus.ratis.transport.TransportType;
 import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.port.Checkpoints;
@@ -202,8 +203,9 @@ public final class RatisNode {
 
   private HistoryGuard historyGuard(Lifecycle lifecycle, Ticker ticker) throws IOException {
     Optional<String> noted = RaftDirectory.cluster(settings.raftDirectory());
+    Optional<ClusterIdentity> begun = RaftDirectory.identity(settings.raftDirectory());
     return new HistoryGuard(
-        () -> store.meta().identity(),
+        () -> store.meta().identity().or(() -> begun),
         noted,
         store::applied,
         new HistoryGuard.OwnRaft(
@@ -377,6 +379,11 @@ public final class RatisNode {
   /** The cluster id of this node's data; empty if it has none yet. */
   public String clusterId() {
     return history.clusterId();
+  }
+
+  /** Whether this node's data has an epoch that is not {@code epoch}, even before a flush. */
+  public boolean hasOtherEpoch(long epoch) {
+    return history.hasOtherEpoch(epoch);
   }
 
   /** Describes a peer of another history that was refused lately. Never blocks. */

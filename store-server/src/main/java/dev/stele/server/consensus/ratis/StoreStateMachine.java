@@ -100,7 +100,11 @@ final class StoreStateMachine extends BaseStateMachine {
   private void noteFormation(LogPosition position, StoreMeta next) {
     if (next.identity().isPresent() && store.meta().identity().isEmpty()) {
       try {
-        RaftDirectory.noteCluster(raftDirectory, next.identity().get().clusterId());
+        if (store.meta().awaitsEpoch()) {
+          RaftDirectory.noteEpoch(raftDirectory, next.identity().get().epoch());
+        } else {
+          RaftDirectory.noteCluster(raftDirectory, next.identity().get().clusterId());
+        }
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
