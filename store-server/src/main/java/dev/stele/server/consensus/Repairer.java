@@ -5,7 +5,6 @@ import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
-import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.RepairRules;
@@ -112,19 +111,22 @@ final class Repairer implements Membership.Repairs {
     if (!asked.add(node.id())) {
       return;
     }
-    RejoinQuery query =
+    RejoinQuery.Builder query =
         RejoinQuery.newBuilder()
             .setCluster(setup.settings().clusterName())
-            .setClusterId(setup.raft().meta().identity().map(ClusterIdentity::clusterId).orElse(""))
             .setRepair(obstacle(false).orElse(""))
-            .setListedIncarnation(committedIncarnation(node.id()))
-            .build();
+            .setListedIncarnation(committedIncarnation(node.id()));
+    setup
+        .raft()
+        .meta()
+        .identity()
+        .ifPresent(own -> query.setClusterId(own.clusterId()).setEpoch(own.epoch()));
     CompletableFuture<BelongingResponse> unused =
         setup
             .channels()
             .rejoin(
                 node,
-                query,
+                query.build(),
                 setup.lifecycle().awaitsFounder(node.id()),
                 ticker.nanos() + ASK_TIMEOUT.toNanos())
             .whenCompleteAsync(
@@ -231,9 +233,16 @@ final class Repairer implements Membership.Repairs {
       return objection;
     }
     setup.raft().resignation().handOver();
+    release(setup.settings().selfId());
     return setup.raft().leadership().role() == Leadership.Role.LEADER
         ? Optional.of("no other node took over as leader. Check `stele cluster status`")
         : Optional.empty();
+  }
+
+  private synchronized void release(String node) {
+    if (consent != null && consent.node().equals(node)) {
+      consent = null;
+    }
   }
 
   private Optional<String> neededFor(String node) {

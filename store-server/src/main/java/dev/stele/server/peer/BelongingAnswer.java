@@ -73,8 +73,12 @@ final class BelongingAnswer {
 
   private boolean isSameHistory(BelongingRequest request) {
     String own = response.getClusterId();
+    RejoinQuery query = request.getRejoin();
+    // A node that awaits its epoch may belong to a later restore of the same file.
     return request.getGroupId().equals(context.peerQueries().groupId())
-        && (own.isEmpty() || own.equals(request.getRejoin().getClusterId()));
+        && !context.store().meta().awaitsEpoch()
+        && (own.isEmpty() || own.equals(query.getClusterId()))
+        && (!response.hasEpoch() || !query.hasEpoch() || response.getEpoch() == query.getEpoch());
   }
 
   private void describe() {

@@ -4,7 +4,10 @@ package dev.stele.server.api;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.reflect.Reflection;
 import com.google.common.util.concurrent.ListenableFuture;
+import dev.stele.proto.peer.v1.BelongingRequest;
+import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmTermResponse;
 import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
@@ -12,13 +15,20 @@ import dev.stele.proto.peer.v1.ConfirmedIndexResponse;
 import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.proto.peer.v1.WatchersRequest;
 import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.proto.v1.WatchSelector;
 import dev.stele.proto.v1.WatcherStanding;
 import dev.stele.server.core.auth.Share;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.lifecycle.Event;
+import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Membership.Repairs;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
@@ -28,6 +38,8 @@ import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,7 +56,11 @@ final class PeerServiceTest {
 
   @BeforeEach
   void start() throws IOException {
-    node = TestNode.formed("n1");
+    connect(TestNode.formed("n1"));
+  }
+
+  private void connect(TestNode started) {
+    node = started;
     peer =
         PeerGrpc.newBlockingStub(node.channel())
             .withInterceptors(
@@ -63,6 +79,39 @@ final class PeerServiceTest {
         .setFrom("n2")
         .setTo("n1")
         .setTerm(7);
+  }
+
+  @Test
+  void onlyALeaderOfTheSameRestoreSupersedesANode() {
+    long own = TestNode.CLUSTER.epoch();
+    assertThat(supersedes(RejoinQuery.newBuilder().setEpoch(own))).isTrue();
+    assertThat(supersedes(RejoinQuery.newBuilder())).as("release 0.5.0").isTrue();
+    assertThat(supersedes(RejoinQuery.newBuilder().setEpoch(own - 1))).isFalse();
+  }
+
+  @Test
+  void noLeaderSupersedesANodeThatWasJustRestored() throws IOException {
+    node.close();
+    connect(new TestNode("n1"));
+    node.store.commit(
+        new LogPosition(1, 3),
+        EntryEffects.none(StoreMeta.EMPTY.withFeatureLevel(FeatureLevels.TIMED_EPOCHS)));
+    assertThat(supersedes(RejoinQuery.newBuilder().setEpoch(7))).isFalse();
+  }
+
+  /** Calls as a leader whose configuration lists a later incarnation of the node. */
+  private boolean supersedes(RejoinQuery.Builder query) {
+    node.membership.repairs =
+        Optional.of(
+            Reflection.newProxy(
+                Repairs.class,
+                (self, method, none) -> method.getName().equals("clusterName") ? "" : Set.of()));
+    node.reported.clear();
+    query.setClusterId(TestNode.CLUSTER.clusterId()).setRepair("").setListedIncarnation("later");
+    BelongingResponse unused =
+        peer.belonging(
+            BelongingRequest.newBuilder().setGroupId(TestNode.GROUP).setRejoin(query).build());
+    return node.reported.stream().anyMatch(Event.Superseded.class::isInstance);
   }
 
   @Test

@@ -5,6 +5,7 @@ import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** Answers as the test says, and keeps what it was asked. */
@@ -13,6 +14,8 @@ final class ScriptedMembership implements Membership {
   volatile Outcome outcome = new Done();
   volatile Members members =
       new Members(1, true, List.of(new NodeAddress("n1", "h:1", "h:2")), List.of(), List.of());
+
+  volatile Optional<Repairs> repairs = Optional.empty();
 
   /** Whether it never answers. */
   volatile boolean silent;
@@ -30,6 +33,11 @@ final class ScriptedMembership implements Membership {
   @Override
   public Members members() {
     return members;
+  }
+
+  @Override
+  public Optional<Repairs> repairs() {
+    return repairs;
   }
 
   @Override

@@ -16,7 +16,9 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Lifecycle;
+import dev.stele.server.lifecycle.State;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Alarms;
@@ -56,6 +58,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.net.SocketFactory;
@@ -74,6 +77,7 @@ final class TestNode implements AutoCloseable {
   final SimpleMeterRegistry meters = new SimpleMeterRegistry();
   final AtomicLong nanos = new AtomicLong();
   final List<Throwable> faults = new ArrayList<>();
+  final List<Event> reported = new CopyOnWriteArrayList<>();
   final WatcherRegistry named;
   final ScriptedLeases leases = new ScriptedLeases();
   final ScriptedMembership membership = new ScriptedMembership();
@@ -151,7 +155,7 @@ final class TestNode implements AutoCloseable {
             id,
             () -> nodes,
             membership,
-            Lifecycle.SERVING,
+            new Serving(),
             alarms,
             store,
             (command, deadlineNanos) -> log.propose(command, deadlineNanos),
@@ -388,6 +392,18 @@ final class TestNode implements AutoCloseable {
     @Override
     public void readLocally() {
       gate.readLocally();
+    }
+  }
+
+  private final class Serving implements Lifecycle {
+    @Override
+    public State state() {
+      return new State.Serving();
+    }
+
+    @Override
+    public void report(Event event) {
+      reported.add(event);
     }
   }
 

@@ -262,8 +262,11 @@ final class DriverModel {
       // FOLLOWS differs only in a message.
       contact = Contact.NONE;
     }
-    boolean awaitsEpoch = log != null && node().raft().group() != 0 && node().raft().commit() == 0;
-    return new Event.Observed(seat, contact, awaitsEpoch, Optional.empty(), LONG_MILLIS);
+    return new Event.Observed(seat, contact, awaitsEpoch(), Optional.empty(), LONG_MILLIS);
+  }
+
+  boolean awaitsEpoch() {
+    return node().log() != null && node().raft().group() != 0 && node().raft().commit() == 0;
   }
 
   /** Silent peers are left out, which the state machine allows. */
@@ -297,12 +300,14 @@ final class DriverModel {
     return other.disk().hasRun()
         ? new SurveyAnswer.HasData(
             mayAdmit && other.markers().founder(self) == dataId,
-            isCommitted(other) && log.config.at(self).isListed())
+            reportsConfiguration(other) && log.config.at(self).isListed())
         : new SurveyAnswer.Empty(other.state().isNewcomer());
   }
 
-  private static boolean isCommitted(Node node) {
-    return node.log() != null && node.raft().commit() >= node.log().configIndex;
+  private static boolean reportsConfiguration(Node node) {
+    return node.log() != null
+        && node.raft().commit() >= node.log().configIndex
+        && !(node.state() instanceof State.Quarantined);
   }
 
   private void askPeers() {
@@ -315,7 +320,7 @@ final class DriverModel {
       call(peer, Optional.empty());
       Node other = world.nodes[peer];
       int cluster = node().raft().cluster();
-      if (isCommitted(other)
+      if (reportsConfiguration(other)
           && other.raft().group() == node().raft().group()
           && (cluster == 0 || cluster == other.raft().cluster())) {
         Config config = other.log().config;
@@ -375,10 +380,16 @@ final class DriverModel {
 
   private Event.Consent consent(SetAsideReason reason) {
     Optional<String> objection = RepairRules.ownObjection(settings(), reason, node().disk().kept());
+    if (objection.isEmpty() && node().leads()) {
+      objection = new LeaderModel(world, self).objection(self);
+      if (objection.isEmpty()) {
+        raft.transfer(self);
+        objection = node().leads() ? Optional.of("no successor") : Optional.empty();
+      }
+    }
     for (int leader = 0; leader < world.nodes.length && objection.isEmpty(); leader++) {
-      boolean isAsked = leader == self || world.reaches(self, leader);
       int cluster = node().raft().cluster();
-      if (isAsked
+      if (world.reaches(self, leader)
           && world.nodes[leader].leads()
           && (cluster == 0 || cluster == world.nodes[leader].raft().cluster())) {
         return new Event.Consent(reason, new LeaderModel(world, leader).objection(self));

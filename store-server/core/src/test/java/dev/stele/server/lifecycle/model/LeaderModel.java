@@ -59,6 +59,7 @@ final class LeaderModel {
           && world.nodes[node].disk().incarnation() == 0
           && !isChanging()
           && other.group() == own.group()
+          && !new DriverModel(world, node).awaitsEpoch()
           && (other.cluster() == 0 || other.cluster() == own.cluster())) {
         new DriverModel(world, node).report(new Event.Superseded(other.log() != null));
       }
