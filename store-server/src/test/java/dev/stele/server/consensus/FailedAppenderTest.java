@@ -67,6 +67,10 @@ final class FailedAppenderTest {
         assertThat(follower.getNextIndex()).isLessThanOrEqualTo(sender.getRaftLog().getNextIndex());
       }
 
+      // The other followers would wait for this index, and report that they are behind.
+      RatisSenders.reportCommitted(sender, last + 1_000);
+      assertThat(follower.getCommitIndex()).isLessThanOrEqualTo(last);
+
       away.start();
       await().atMost(TestNode.MAX_WAIT).until(() -> follower.getMatchIndex() >= last);
       cluster.awaitEqualStates();

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LogAppender;
@@ -58,6 +59,18 @@ public final class RatisSenders {
         notifier.getClass().getDeclaredMethod("installed", FollowerInfo.class, long.class);
     method.setAccessible(true);
     method.invoke(notifier, sender.getFollower(), index);
+  }
+
+  /** Gives {@code sender} the response to a heartbeat that named no previous entry. */
+  public static void reportCommitted(LogAppender sender, long index)
+      throws ReflectiveOperationException {
+    Method method =
+        sender
+            .getClass()
+            .getMethod("taken", AppendEntriesReplyProto.class, boolean.class, long.class);
+    method.setAccessible(true);
+    method.invoke(
+        sender, AppendEntriesReplyProto.newBuilder().setFollowerCommit(index).build(), true, -1L);
   }
 
   private static Object call(Object target, String name) throws ReflectiveOperationException {

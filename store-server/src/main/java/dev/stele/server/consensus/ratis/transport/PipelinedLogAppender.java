@@ -407,7 +407,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   @Override
   public void taken(AppendEntriesReplyProto reply, boolean heartbeat, long match) {
     // Ratis's own method would also serve its watch requests, which Stele never makes.
-    getFollower().updateCommitIndex(reply.getFollowerCommit());
+    // An index beyond this log is of another history, and other followers would wait for it.
+    if (reply.getFollowerCommit() < getRaftLog().getNextIndex()) {
+      getFollower().updateCommitIndex(reply.getFollowerCommit());
+    }
     boolean joining = getLeaderState().isFollowerBootstrapping(getFollower());
     // A node may need no entry after a snapshot, or when it is added at the second attempt.
     boolean counts = !heartbeat || joining || match() < notifier.installed();
