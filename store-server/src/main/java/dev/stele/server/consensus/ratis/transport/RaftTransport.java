@@ -70,6 +70,7 @@ final class RaftTransport implements RaftServerRpc {
   private final RaftServer server;
   private final VoteRule.Voter voter;
   private final RaftGroupId groupId;
+  private final RaftRpcRequestProto termQuery;
   private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
 
@@ -87,6 +88,10 @@ final class RaftTransport implements RaftServerRpc {
   RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
     this.voter = voter;
     this.settings = settings;
+    termQuery =
+        RaftRpcRequestProto.newBuilder()
+            .setRequestorId(ByteString.copyFromUtf8(settings.identity().raftId()))
+            .build();
     this.server = server;
     this.groupId = RaftGroupId.valueOf(UUID.fromString(settings.group()));
   }
@@ -305,9 +310,7 @@ final class RaftTransport implements RaftServerRpc {
   /** Asks a peer for its term; fails when that can't be done over this transport. Any thread. */
   CompletableFuture<TermIndexProto> askTerm(String peer) {
     try {
-      RaftRpcRequestProto from =
-          RaftRpcRequestProto.newBuilder().setRequestorId(server.getId().toByteString()).build();
-      return connection(RaftPeerId.valueOf(peer)).askTerm(settings.history().stamp(from));
+      return connection(RaftPeerId.valueOf(peer)).askTerm(settings.history().stamp(termQuery));
     } catch (IOException unknown) {
       return CompletableFuture.failedFuture(unknown);
     }
