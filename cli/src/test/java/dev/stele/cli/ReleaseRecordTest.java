@@ -141,7 +141,7 @@ final class ReleaseRecordTest {
         .containsPattern("cli: .* predates the previous release")
         .containsPattern("rest: .* not in the history")
         .contains("the published results differ")
-        .doesNotContain("short:");
+        .doesNotContain("short-1:");
   }
 
   @Test
@@ -167,7 +167,7 @@ final class ReleaseRecordTest {
         .content()
         .containsPattern("`faults-1` . passed .* faults: 3, injections: 6, operations: 1,800 ")
         .containsPattern("`mutants-1` . passed .* . mutants detected: 2 ")
-        .contains("| `short` | not run |");
+        .contains("| `short-1` | not run |");
   }
 
   @Test
