@@ -83,6 +83,49 @@ final class FailedAppenderTest {
     }
   }
 
+  @Test
+  void leaderRecoversFromLostAcknowledgements() throws Exception {
+    try (TestCluster cluster =
+        new TestCluster.Plan(directory).settings(SteadyLeader::with).start()) {
+      cluster.write("config/first", "1");
+      cluster.awaitEqualStates();
+      LogAppender sender = RatisSenders.of(cluster.leader().consensus.raft()).get(0);
+      FollowerInfo follower = sender.getFollower();
+      long last = sender.getRaftLog().getLastCommittedIndex();
+      await().atMost(TestNode.MAX_WAIT).until(() -> follower.getCommitIndex() >= last);
+
+      // The follower rejects the entries that it has committed, and no write follows.
+      follower.setSnapshotIndex(0);
+      await().atMost(TestNode.MAX_WAIT).until(() -> follower.getMatchIndex() >= last);
+    }
+  }
+
+  @Test
+  void appendsWithoutPreviousEntryAssumeNothingOfTheFollower() throws Exception {
+    try (TestCluster cluster =
+        new TestCluster.Plan(directory).settings(SteadyLeader::with).start()) {
+      LogAppender sender = RatisSenders.of(cluster.leader().consensus.raft()).get(0);
+      FollowerInfo follower = sender.getFollower();
+      cluster.node(follower.getId().toString()).stop();
+      cluster.write("config/first", "1");
+      long last = sender.getRaftLog().getLastCommittedIndex();
+
+      // The follower's entry 0 may be that of a leader that never committed it.
+      await()
+          .atMost(TestNode.MAX_WAIT)
+          .until(
+              () -> {
+                follower.setNextIndex(0);
+                return RatisSenders.heartbeatCommit(sender) < 0;
+              });
+
+      // Once the follower has flushed later entries, it cannot accept those after its snapshot.
+      RatisSenders.reportInstalled(sender, 0);
+      RatisSenders.reportCommitted(sender, last);
+      assertThat(follower.getNextIndex()).isEqualTo(last + 1);
+    }
+  }
+
   /** Ratis waits for the senders under its lock when a leader steps down. */
   @Test
   void appenderEndsWithoutRatisServerLock() throws Exception {

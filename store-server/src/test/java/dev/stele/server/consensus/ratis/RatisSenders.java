@@ -64,13 +64,15 @@ public final class RatisSenders {
   /** Gives {@code sender} the response to a heartbeat that named no previous entry. */
   public static void reportCommitted(LogAppender sender, long index)
       throws ReflectiveOperationException {
-    Method method =
-        sender
-            .getClass()
-            .getMethod("taken", AppendEntriesReplyProto.class, boolean.class, long.class);
+    Method method = sender.getClass().getMethod("taken", AppendEntriesReplyProto.class, long.class);
     method.setAccessible(true);
     method.invoke(
-        sender, AppendEntriesReplyProto.newBuilder().setFollowerCommit(index).build(), true, -1L);
+        sender, AppendEntriesReplyProto.newBuilder().setFollowerCommit(index).build(), -1L);
+  }
+
+  /** The commit index of the heartbeat that {@code sender} would send now. */
+  public static long heartbeatCommit(LogAppender sender) throws ReflectiveOperationException {
+    return (long) call(call(sender, "heartbeat"), "commit");
   }
 
   private static Object call(Object target, String name) throws ReflectiveOperationException {

@@ -122,7 +122,7 @@ final class AppendPipeline {
      *
      * @param match the last entry of the leader that the response proves it to have; -1 if none
      */
-    void taken(AppendEntriesReplyProto reply, boolean heartbeat, long match);
+    void taken(AppendEntriesReplyProto reply, long match);
 
     /** The response has been handled. */
     void dealtWith(AppendEntriesReplyProto reply);
@@ -377,7 +377,7 @@ final class AppendPipeline {
             sent.heartbeat
                 ? Math.min(sent.checked, reply.getFollowerCommit())
                 : reply.getMatchIndex();
-        leading.taken(reply, sent.heartbeat, match);
+        leading.taken(reply, match);
         succeeded(sent, reply);
       }
       case NOT_LEADER -> leading.laterTerm(reply.getTerm());

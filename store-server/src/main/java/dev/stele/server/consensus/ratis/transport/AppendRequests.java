@@ -59,7 +59,7 @@ final class AppendRequests {
   AppendRequest of(long previousTerm, long next, List<LogEntryProto> entries) {
     long committed = appender.getRaftLog().getLastCommittedIndex();
     // The follower may commit only what this request proves to match.
-    long matched = (previousTerm == AppendRequest.NO_TERM ? 0 : next - 1) + entries.size();
+    long matched = (previousTerm == AppendRequest.NO_TERM ? -1 : next - 1) + entries.size();
     ByteString header = shortHeader;
     if (settings.ticker().nanos() - headerNanos >= COMMIT_INFOS_NANOS
         || previousTerm == AppendRequest.NO_TERM

@@ -405,20 +405,22 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   @Override
-  public void taken(AppendEntriesReplyProto reply, boolean heartbeat, long match) {
+  public void taken(AppendEntriesReplyProto reply, long match) {
     // Ratis's own method would also serve its watch requests, which Stele never makes.
     // An index beyond this log is of another history, and other followers would wait for it.
     if (reply.getFollowerCommit() < getRaftLog().getNextIndex()) {
       getFollower().updateCommitIndex(reply.getFollowerCommit());
+      // Ratis fails an append without a previous entry once the follower has a later snapshot.
+      if (next() == notifier.installed() + 1 && reply.getFollowerCommit() >= next()) {
+        next(reply.getFollowerCommit() + 1);
+      }
     }
-    boolean joining = getLeaderState().isFollowerBootstrapping(getFollower());
-    // A node may need no entry after a snapshot, or when it is added at the second attempt.
-    boolean counts = !heartbeat || joining || match() < notifier.installed();
-    if (counts && getFollower().updateMatchIndex(match)) {
+    // Heartbeats count too: after a snapshot or a lost response, a follower may need no entry.
+    if (getFollower().updateMatchIndex(match)) {
       if (match >= next()) {
         getFollower().updateNextIndex(match + 1);
       }
-      if (joining
+      if (getLeaderState().isFollowerBootstrapping(getFollower())
           || transport.isTransferring()
           || (mayCommit(match) && !directCommit.run(requests.term()))) {
         getLeaderState().onFollowerSuccessAppendEntries(getFollower());

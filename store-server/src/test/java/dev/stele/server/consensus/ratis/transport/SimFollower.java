@@ -326,8 +326,8 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
-  public void taken(AppendEntriesReplyProto reply, boolean heartbeat, long proven) {
-    if ((!heartbeat || purged) && proven > match) {
+  public void taken(AppendEntriesReplyProto reply, long proven) {
+    if (proven > match) {
       match = proven;
       next = Math.max(next, match + 1);
       if (leadersTerms.get((int) match) == LEADERS_TERM) {
