@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -212,6 +213,52 @@ final class ControllerProgressTest {
     passSeconds(5);
     assertThat(seen).as("a second scan would queue it again").containsExactly("a");
     assertThat(controller.status().problems()).isEmpty();
+  }
+
+  @Test
+  void scansDoNotPileUp() {
+    for (int i = 0; i < 200; i++) {
+      store.write("link/" + i, "slow");
+    }
+    AtomicInteger calls = new AtomicInteger();
+    draft("c")
+        .wakes(
+            LINK,
+            "",
+            link -> {
+              if (link.body().equals("slow")) {
+                calls.incrementAndGet();
+                life.takeInAnyCase(TimeUnit.MILLISECONDS.toNanos(500));
+              } else if (calls.get() < 600) {
+                // More versions than are kept make the controller scan again.
+                for (int i = 0; i < 100 && link.body().equals("again"); i++) {
+                  store.write("link/z", i == 99 ? "again" : "v" + i);
+                }
+                life.takeInAnyCase(TimeUnit.MILLISECONDS.toNanos(100));
+              }
+              return Set.of();
+            })
+        .start(pass -> Next.done());
+    store.write("link/z", "again");
+    passSeconds(60);
+    assertThat(calls.get()).as("three scans after the last cause").isBetween(600, 1_200);
+  }
+
+  @Test
+  void anInvalidNameDoesNotShortenTheIntervalOfASweep() {
+    AtomicInteger sweeps = new AtomicInteger();
+    draft("c")
+        .sweep(
+            Duration.ofHours(1),
+            () -> {
+              sweeps.incrementAndGet();
+              return new HashSet<>(Arrays.asList("a", null));
+            })
+        .start(pass -> Next.done());
+    passSeconds(5);
+    int atFirst = sweeps.get();
+    passSeconds(90);
+    assertThat(sweeps).hasValue(atFirst);
   }
 
   @Test

@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -177,27 +178,42 @@ final class KitRecoveryTest {
   @Test
   void leasesExpireAfterCloseIfWorkIgnoresItsInterrupt() {
     store.write("want/a", "1");
-    store.pool.add();
-    threads.hanging = 3;
+    threads.hanging = 2;
     Controller controller = draft().start(this::note);
     Elector elector = parts.elector("e").ttl(TTL).start(term -> {});
-    Workers workers = parts.workers("jobs").ttl(TTL).start(job -> {});
     passSeconds(2);
     List<CompletableFuture<?>> stops =
-        List.of(
-            SimulatedParts.stop(controller),
-            SimulatedParts.stop(elector),
-            SimulatedParts.stop(workers));
+        List.of(SimulatedParts.stop(controller), SimulatedParts.stop(elector));
     passSeconds(29);
     assertThat(token()).isPositive();
-    assertThat(store.pool.open().toString()).contains("OWNED");
 
     passSeconds(7);
     assertThat(stops).noneMatch(CompletableFuture::isDone);
     assertThat(token()).isZero();
     assertThat(store.leases.token("e")).isZero();
-    assertThat(store.pool.open().toString()).contains("IDLE");
     assertThat(elector.status().trouble().orElseThrow()).contains("no longer renewed");
+  }
+
+  @Test
+  void anItemIsOwnedUntilItsLeaseExpiresIfItsJobIgnoresItsInterrupt() {
+    store.pool.add();
+    AtomicReference<Workers> workers = new AtomicReference<>();
+    workers.set(
+        parts
+            .workers("jobs")
+            .ttl(TTL)
+            .start(
+                job -> {
+                  CompletableFuture<?> stop = SimulatedParts.stop(workers.get());
+                  for (int seconds : List.of(29, 7)) {
+                    life.takeInAnyCase(seconds * 1_000_000_000L);
+                    seen.add(store.pool.open() + (stop.isDone() ? " closed" : " closing"));
+                  }
+                }));
+    passSeconds(2);
+    assertThat(seen).hasSize(2).allMatch(state -> state.endsWith(" closing"));
+    assertThat(seen.get(0)).contains("OWNED");
+    assertThat(seen.get(1)).contains("IDLE");
   }
 
   @Test

@@ -91,6 +91,17 @@ final class WorkersRecoveryTest {
   }
 
   @Test
+  void executorsThatNeverStartAJobLoseNoItem() {
+    for (int i = 0; i <= MAX_OWNERS; i++) {
+      draft().ttl(Duration.ofSeconds(3)).executor(work -> {}).start(this::note);
+    }
+    passSeconds(100);
+    draft().start(this::note);
+    passSeconds(10);
+    assertThat(ran).containsExactly("1.1");
+  }
+
+  @Test
   void anExecutorWithLessRoomThanTheConcurrencyRunsEveryItem() {
     for (int i = 1; i < 12; i++) {
       store.pool.add();
@@ -115,6 +126,19 @@ final class WorkersRecoveryTest {
       assertThat(ran).hasSize(i);
       store.pool.revive("1");
     }
+  }
+
+  @Test
+  void putsOfAnIdleItemAreNotHandouts() {
+    for (int i = 0; i < MAX_OWNERS; i++) {
+      store.pool.passThrough("1", false);
+    }
+    for (int i = 0; i < 60; i++) {
+      store.pool.revive("1");
+    }
+    draft().start(this::note);
+    passSeconds(2);
+    assertThat(ran).containsExactly("1.1");
   }
 
   @ParameterizedTest

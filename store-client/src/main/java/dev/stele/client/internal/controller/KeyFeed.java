@@ -159,6 +159,12 @@ final class KeyFeed {
   }
 
   private void rescan() {
+    Functions now = functions;
+    // Scans do not merge, so those that take longer than their interval would pile up.
+    if (now != null && now.wakes().isScanning()) {
+      context.time().schedule(WakeFunctions.SLOW_NANOS, this::rescan);
+      return;
+    }
     synchronized (this) {
       rescanDue = false;
       nextRescanNanos = context.time().nanoTime() + RESCAN_NANOS;

@@ -56,6 +56,10 @@ final class PoolItem implements Job {
   private final Owner owner;
   private final AtomicInteger attempts = new AtomicInteger(1);
   private final AtomicBoolean backingOff = new AtomicBoolean();
+
+  /** Whether the executor has the item, and has not started it. */
+  private final AtomicBoolean queued = new AtomicBoolean();
+
   private @Nullable Task task;
   private boolean interrupted;
 
@@ -110,17 +114,20 @@ final class PoolItem implements Job {
 
   /** Why to give the item up, judging by its owners since it was added or last retired. */
   private static Optional<String> evidence(List<FactChange<Claim>> newestFirst) {
-    List<FactChange<Claim>> idle =
+    List<FactChange<Claim>> open =
         newestFirst.stream()
             .takeWhile(change -> change.fact().isPresent() && !leaves(change, Claim.State.RETIRED))
-            .filter(change -> leaves(change, Claim.State.IDLE))
             .toList();
-    long lost = idle.stream().filter(change -> change.by().equals(STORE)).count();
+    long lost =
+        open.stream()
+            .filter(change -> leaves(change, Claim.State.IDLE) && change.by().equals(STORE))
+            .count();
     if (lost >= WorkersBuilder.MAX_OWNERS) {
       return Optional.of(lost + " owners took it without finishing it");
     }
-    return idle.size() >= MAX_ANY_OWNERS
-        ? Optional.of("it was handed out " + idle.size() + " times without being finished")
+    long owners = open.stream().filter(change -> leaves(change, Claim.State.OWNED)).count();
+    return owners >= MAX_ANY_OWNERS
+        ? Optional.of("it was handed out " + owners + " times without being finished")
         : Optional.empty();
   }
 
@@ -144,8 +151,9 @@ final class PoolItem implements Job {
         next.interrupt();
       }
     }
+    queued.set(true);
     Throwable noThread = next.start(setting.threads()::start, this::work);
-    if (noThread != null) {
+    if (noThread != null && queued.getAndSet(false)) {
       // The worker has not run, so this is no attempt.
       owner.rejected(this, true);
       int rejections = setting.steps().failed(startStep(), noThread);
@@ -158,7 +166,9 @@ final class PoolItem implements Job {
   }
 
   private void work() {
-    // An executor can start a task long after the item has passed to another owner.
+    if (!queued.getAndSet(false)) {
+      return;
+    }
     if (!isWanted()) {
       end(false);
       return;
@@ -213,6 +223,10 @@ final class PoolItem implements Job {
       if (interrupt && task != null) {
         task.interrupt();
       }
+    }
+    // The executor may never start it, and the expiry of the lease would count against the item.
+    if (queued.getAndSet(false)) {
+      end(false);
     }
     endBackoff();
   }

@@ -91,8 +91,10 @@ final class Sweeper {
       steps.succeeded(STEP);
     } else {
       int failures = steps.failed(STEP, names.failure());
-      delayNanos =
-          Math.min(everyNanos, steps.backoffNanos(failures, FIRST_RETRY_NANOS, LAST_RETRY_NANOS));
+      if (!names.complete()) {
+        delayNanos =
+            Math.min(everyNanos, steps.backoffNanos(failures, FIRST_RETRY_NANOS, LAST_RETRY_NANOS));
+      }
     }
     context.time().schedule(again ? 0 : Math.max(0, delayNanos), () -> sweep(task));
   }

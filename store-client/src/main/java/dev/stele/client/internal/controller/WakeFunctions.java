@@ -188,6 +188,10 @@ final class WakeFunctions {
     return now.map(Fact::modRevision).equals(change.after().map(Fact::modRevision));
   }
 
+  synchronized boolean isScanning() {
+    return !scanned.isEmpty();
+  }
+
   private synchronized boolean isDrained() {
     return waiting.isEmpty() && scanned.isEmpty();
   }
