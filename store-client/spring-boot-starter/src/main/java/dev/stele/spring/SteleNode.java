@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.SetAside;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
@@ -118,18 +119,21 @@ public final class SteleNode implements AutoCloseable {
   }
 
   /**
-   * Every start writes the marker. Without it the node could form a new cluster, unless it has set
-   * its data aside to rejoin.
+   * Every start writes the marker. Without it, or with that of a start on an unmounted volume, the
+   * node could form a new cluster, unless it has set its data aside to rejoin.
    */
   private void requireData() throws IOException {
     boolean mayFound = !config.cluster().join() && !config.relay().isOn();
     Path data = config.node().dataDir();
-    if (mayFound && !Marker.NODE.exists(data) && !isRejoining(data)) {
+    boolean lost =
+        !Marker.NODE.exists(data) || (server.revision() > 0 && DataDirectory.isUndecided(data));
+    if (mayFound && lost && !isRejoining(data)) {
       throw new IllegalStateException(
           data
               + " has lost its data, and the node could form a new, empty cluster. Mount its volume,"
-              + " or stop the application and copy the data back. If it is gone and the other nodes have a quorum, restart the application"
-              + " with stele.embedded.settings.cluster.join=true; otherwise restore a backup");
+              + " or stop the application and copy the data back. If it is gone and the other nodes"
+              + " have a quorum, restart the application with"
+              + " stele.embedded.settings.cluster.join=true; otherwise restore a backup");
     }
   }
 

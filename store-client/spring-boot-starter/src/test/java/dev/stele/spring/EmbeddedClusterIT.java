@@ -11,6 +11,9 @@ import dev.stele.server.testing.FreePorts;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.PemFiles;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,6 +69,14 @@ final class EmbeddedClusterIT {
     putPermission("grant/admin", "name spiffe://stele/client/alice\nrole admin");
     // The default, on which applications of earlier releases rely for their identity.
     roll(allow);
+    for (var instance : instances.values()) {
+      MeterRegistry meters = new SimpleMeterRegistry();
+      instance.getBean("steleNodeMeters", MeterBinder.class).bindTo(meters);
+      await()
+          .atMost(TIMEOUT)
+          .ignoreExceptions()
+          .until(() -> meters.get("stele.api.plaintext.connections").gauge().value() == 0);
+    }
     roll(require);
     for (String mode : List.of("observe", "enforce")) {
       putPermission("mode", mode);

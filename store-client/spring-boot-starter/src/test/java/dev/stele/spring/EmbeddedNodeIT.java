@@ -19,6 +19,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -47,6 +49,12 @@ final class EmbeddedNodeIT {
         "stele.embedded.max-heap=90MB",
         "stele.embedded.settings.raft.min-free-space=0B",
         "stele.embedded.settings.storage.reserve=0B");
+  }
+
+  private static String absentPeers() {
+    int port = FreePorts.findRow(9);
+    return "own=127.0.0.1:%s/127.0.0.1:%s,b=127.0.0.1:%s/127.0.0.1:%s,c=127.0.0.1:%s/127.0.0.1:%s"
+        .formatted(port, port + 1, port + 3, port + 4, port + 6, port + 7);
   }
 
   private static void assertRefused(ApplicationContextRunner application, String message) {
@@ -114,9 +122,20 @@ final class EmbeddedNodeIT {
     assertThat(last.get().whenStopped().toCompletableFuture().getNow(null)).isEmpty();
   }
 
-  @Test
+  /** The mount point may be empty, or have the files of a start that came before the mount. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   @Tag("integration")
-  void aNodeThatLosesItsDataWaitsUntilItIsBack() {
+  void aNodeThatLosesItsDataWaitsUntilItIsBack(boolean startedBeforeMount) {
+    Path mountPoint = data.resolve("mount-point");
+    if (startedBeforeMount) {
+      node()
+          .withPropertyValues(
+              "stele.embedded.data-dir=" + mountPoint,
+              "stele.embedded.nodes=" + absentPeers(),
+              "stele.embedded.secret=only-for-this-test")
+          .run(context -> assertThat(context).hasNotFailed());
+    }
     Path volume = data.resolve("volume");
     node()
         .withPropertyValues("stele.embedded.data-dir=" + volume)
@@ -127,6 +146,9 @@ final class EmbeddedNodeIT {
               SteleNode node = context.getBean(SteleNode.class);
 
               Path away = Files.move(volume, data.resolve("away"));
+              if (startedBeforeMount) {
+                Files.move(mountPoint, volume);
+              }
               await()
                   .atMost(TIMEOUT)
                   .until(
@@ -135,6 +157,9 @@ final class EmbeddedNodeIT {
                               || node.whyNotReady().orElse("").contains("has lost its data"));
               assertThat(node.restarts()).isZero();
 
+              if (startedBeforeMount) {
+                Files.move(volume, mountPoint);
+              }
               Files.move(away, volume);
               await().atMost(TIMEOUT).until(() -> node.whyNotReady().isEmpty());
               assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();

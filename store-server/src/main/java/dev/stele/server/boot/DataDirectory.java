@@ -157,6 +157,13 @@ public final class DataDirectory implements AutoCloseable {
         && SetAside.list(directory).isEmpty();
   }
 
+  /** Whether a node has started on this directory, and may still form a cluster on it. */
+  public static boolean isUndecided(Path directory) throws IOException {
+    return DataMarker.read(directory)
+        .filter(it -> it.belonging() == Belonging.UNDECIDED)
+        .isPresent();
+  }
+
   /**
    * Deletes the directory if it {@link #awaitsCluster}. Blocks on disk I/O.
    *
