@@ -165,6 +165,17 @@ final class WorkersRecoveryTest {
   }
 
   @Test
+  void aPutBetweenOwnersDoesNotHideThem() {
+    for (int i = 0; i < 50; i++) {
+      store.pool.passThrough("1", false);
+      store.pool.revive("1");
+    }
+    Workers workers = draft().start(this::note);
+    passSeconds(2);
+    assertThat(workers.status().givenUp()).isEqualTo(1);
+  }
+
+  @Test
   void anItemWhoseHistoryCannotBeReadRuns() {
     for (int i = 0; i < MAX_OWNERS; i++) {
       store.pool.passThrough("1", false);

@@ -43,12 +43,13 @@ final class PoolItem implements Job {
   private static final String STORE = "store";
 
   /**
-   * The limit for owners of any kind, each of which makes two changes. A crash can look like a
-   * release: a shutdown hook may close the client, and old stores record no author.
+   * The limit for owners of any kind. A crash can look like a release: a shutdown hook may close
+   * the client, and old stores record no author.
    */
   private static final int MAX_ANY_OWNERS = 5 * WorkersBuilder.MAX_OWNERS;
 
-  private static final HistoryOptions RECENT = HistoryOptions.defaults().limit(2 * MAX_ANY_OWNERS);
+  /** Each owner makes two changes, and producers may put the item in between. */
+  private static final HistoryOptions RECENT = HistoryOptions.defaults().limit(4 * MAX_ANY_OWNERS);
 
   private final Setting setting;
   private final Term term;
