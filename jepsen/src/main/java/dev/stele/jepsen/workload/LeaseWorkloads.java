@@ -16,6 +16,9 @@ import dev.stele.jepsen.workload.Workers.Worker;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -33,16 +36,23 @@ final class LeaseWorkloads {
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
     private static final int MAX_ROUNDS = 10;
 
-    /**
-     * These holders only renew, and for longer: at a partitioned node, a write would block them.
-     */
-    private static final int PERCENT_KEEP = 30;
+    private static final int CONTENDERS = 10;
 
-    private static final int ROUNDS_KEPT = 40;
+    /**
+     * Each of these processes only renews a lease of its own, at one node of three. Contenders
+     * rarely renew for long enough to show that a partitioned leader still lets them.
+     */
+    private static final int KEEPERS = 3;
+
+    static final int PROCESSES = CONTENDERS + KEEPERS;
+    private static final Duration KEEPER_PAUSE = Duration.ofMillis(200);
     private static final int PERCENT_SLEEP = 15;
     private static final int PERCENT_RELEASE = 60;
 
     private final KeySpace space;
+
+    /** By process. */
+    private final Map<Integer, Held> kept = new ConcurrentHashMap<>();
 
     LeaseWorkload(KeySpace space) {
       this.space = space;
@@ -50,20 +60,44 @@ final class LeaseWorkloads {
 
     @Override
     public void act(Worker worker) {
-      String name = "x" + worker.random().nextInt(LEASES);
-      Duration ttl = worker.store().shortestTtl();
-      Duration wait = LONGEST_WAIT.multipliedBy(worker.random().nextInt(100)).dividedBy(100);
-      long call = worker.now();
-      Held held;
-      try {
-        held = worker.store().acquire(space.path(name), ttl, wait, "process-" + worker.number());
-        Action acquired = new Action.Acquire(name, held.ttl().toNanos(), held.token());
-        worker.ok(call, acquired, held.token());
-      } catch (SteleException failure) {
-        worker.unwritten(call, new Action.Acquire(name, ttl.toNanos(), 0), failure);
+      int keeper = worker.number() % PROCESSES - CONTENDERS;
+      if (keeper >= 0) {
+        keep(worker, "kept" + keeper);
         return;
       }
-      hold(worker, name, held, call);
+      contend(worker, "kept" + worker.random().nextInt(KEEPERS), Duration.ZERO);
+      Duration wait = LONGEST_WAIT.multipliedBy(worker.random().nextInt(100)).dividedBy(100);
+      contend(worker, "x" + worker.random().nextInt(LEASES), wait);
+    }
+
+    private void keep(Worker worker, String name) {
+      Held held = kept.get(worker.number());
+      if (held == null) {
+        acquire(worker, name, LONGEST_WAIT).ifPresent(it -> kept.put(worker.number(), it));
+      } else if (!renew(worker, name, held)) {
+        kept.remove(worker.number());
+      }
+      LockSupport.parkNanos(KEEPER_PAUSE.toNanos());
+    }
+
+    private void contend(Worker worker, String name, Duration wait) {
+      long call = worker.now();
+      acquire(worker, name, wait).ifPresent(held -> hold(worker, name, held, call));
+    }
+
+    private Optional<Held> acquire(Worker worker, String name, Duration wait) {
+      Duration ttl = worker.store().shortestTtl();
+      long call = worker.now();
+      try {
+        Held held =
+            worker.store().acquire(space.path(name), ttl, wait, "process-" + worker.number());
+        Action acquired = new Action.Acquire(name, held.ttl().toNanos(), held.token());
+        worker.ok(call, acquired, held.token());
+        return Optional.of(held);
+      } catch (SteleException failure) {
+        worker.unwritten(call, new Action.Acquire(name, ttl.toNanos(), 0), failure);
+        return Optional.empty();
+      }
     }
 
     /** The lease is valid for at least its TTL after {@code safeFrom}. */
@@ -72,9 +106,7 @@ final class LeaseWorkloads {
       long ttlNanos = held.ttl().toNanos();
       long until = safeFrom + ttlNanos;
       boolean mine = true;
-      boolean keeps = worker.random().nextInt(100) < PERCENT_KEEP;
-      int rounds = worker.random().nextInt(MAX_ROUNDS) + (keeps ? ROUNDS_KEPT : 0);
-      for (int left = rounds; left >= 0 && mine; left--) {
+      for (int left = worker.random().nextInt(MAX_ROUNDS); left >= 0 && mine; left--) {
         boolean sleeps = worker.random().nextInt(100) < PERCENT_SLEEP;
         LockSupport.parkNanos(
             // A third of the sleepers wake up in time, and then no other process may hold the
@@ -82,7 +114,7 @@ final class LeaseWorkloads {
             sleeps
                 ? worker.random().nextLong(3 * ttlNanos)
                 : TimeUnit.MILLISECONDS.toNanos(worker.random().nextInt(200)));
-        mine = keeps || use(worker, space, name, held);
+        mine = use(worker, space, name, held);
         long call = worker.now();
         if (mine && renew(worker, name, held)) {
           until = call + ttlNanos;

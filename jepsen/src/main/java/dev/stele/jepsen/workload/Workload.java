@@ -57,7 +57,7 @@ public interface Workload {
         BulkWorkload::new),
     COUNTER("increments that must be applied exactly once", 5, CounterWorkload::new),
     WATCH("watches of other clients' writes", 7, WatchWorkload::new),
-    LEASE("contended leases, and guarded writes", 8, LeaseWorkload::new),
+    LEASE("contended leases, and guarded writes", LeaseWorkload.PROCESSES, LeaseWorkload::new),
     KEEPALIVE("leases that clients renew over their streams", 5, KeepAliveWorkload::new),
     CLAIM("contended claims that are taken and released", 4, ClaimWorkload::new),
     MEMBER("members that register and deregister", 3, MemberWorkload::new),
