@@ -62,14 +62,16 @@ final class EtcdUsersIT {
         "kubernetes-kills",
         "kubernetes-lost-disk",
         "kubernetes-migrate",
-        "kubernetes-storage",
-        "kubeadm",
-        "round-trip",
-        "patroni",
-        "patroni-tls",
-        "patroni-relay",
-        "tenants"
+        "kubernetes-storage"
       })
+  void kubernetesWorksInHarderScenarios(String scenario) throws IOException, InterruptedException {
+    theyWork(scenario);
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"kubeadm", "round-trip", "patroni", "patroni-tls", "patroni-relay", "tenants"})
   void etcdUsersWorkInHarderScenarios(String scenario) throws IOException, InterruptedException {
     theyWork(scenario);
   }
