@@ -49,7 +49,7 @@ final class ReleasedClientsRestoreIT {
   @ParameterizedTest
   @MethodSource("releases")
   void replicaAndPublisherFollowTheRestoredCluster(String commit) throws IOException {
-    Launcher old = ReleaseBuilds.of(commit, directory);
+    Launcher old = ReleaseBuilds.of(commit);
     place = directory.resolve("backups");
     mirror = directory.resolve("mirror.json");
     try (ProcessCluster started =

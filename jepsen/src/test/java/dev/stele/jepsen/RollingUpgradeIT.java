@@ -53,7 +53,6 @@ final class RollingUpgradeIT {
   /** An election: 1.3 s on a machine that is the cluster's own. {@code -Dstall.millis=1300}. */
   private static final int LONGEST_STALL_MILLIS = Integer.getInteger("stall.millis", 4_000);
 
-  @TempDir static Path builds;
   @TempDir Path directory;
 
   private final Launcher launcher =
@@ -242,15 +241,8 @@ final class RollingUpgradeIT {
       assumeTrue(found.isPresent(), otherwise);
       Path archive = found.orElseThrow();
       Path home = Files.createDirectory(directory.resolve("installed"));
-      String[] unpack = {
-        "tar",
-        "-xzf",
-        archive.toAbsolutePath().toString(),
-        "--strip-components=1",
-        "-C",
-        home.toString()
-      };
-      assertThat(ReleaseBuilds.run(unpack)).isZero();
+      String[] unpack = {"-xzf", archive.toString(), "--strip-components=1", "-C", home.toString()};
+      assertThat(new Launcher(Path.of("tar")).run(MAX_WAIT, unpack).exitCode()).isZero();
       Launcher installed = new Launcher(home.resolve("bin/stele")).with(ENVIRONMENT);
       // Like the package's installation, and not while a node is down.
       assertThat(installed.run(MAX_WAIT, "--archive-classes").exitCode()).isZero();
@@ -260,7 +252,7 @@ final class RollingUpgradeIT {
 
   /** The launcher of that commit, which has built it. */
   private Launcher built(String commit) {
-    return ReleaseBuilds.of(commit, builds).with(ENVIRONMENT);
+    return ReleaseBuilds.of(commit).with(ENVIRONMENT);
   }
 
   /**
