@@ -159,17 +159,16 @@ public final class AgingRun {
       QuietLoad load = new QuietLoad(cluster, operator);
       load.start(FILL_BYTES);
       residents.connect(measured.endpoint(), cluster.credentials(QuietLoad.OPERATOR));
-      long whenNew = probe.metrics().sum("stele_memory_used_bytes", CLIENTS_POOL);
+      long whenNew = charge(probe);
       residents.start();
       long began = System.nanoTime();
-      for (long done = 1; done <= restarts; done++) {
+      for (long done = 1; done <= restarts && !residents.hasFailed(); done++) {
         restart(operator);
         sampleUntil(began + duration.toNanos() / restarts * done, probe);
         progress.accept("aged " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began) + " s");
       }
       load.stop();
-      progress.accept(residents.stop());
-      requireSameCharge(whenNew, probe.metrics().sum("stele_memory_used_bytes", CLIENTS_POOL));
+      stopAndCompareCharge(residents, whenNew, probe);
       progress.accept(load.summary());
     } finally {
       writeSamples();
@@ -187,6 +186,24 @@ public final class AgingRun {
     GrowthException(String message) {
       super(message);
     }
+  }
+
+  private void stopAndCompareCharge(Residents residents, long whenNew, NodeProbe probe)
+      throws IOException, InterruptedException {
+    try {
+      progress.accept(residents.stop());
+    } catch (IOException failed) {
+      // Charges that grow fast exhaust the pool before the run ends.
+      if (residents.hasReachedLimit()) {
+        requireSameCharge(whenNew, charge(probe));
+      }
+      throw failed;
+    }
+    requireSameCharge(whenNew, charge(probe));
+  }
+
+  private static long charge(NodeProbe probe) throws IOException {
+    return probe.metrics().sum("stele_memory_used_bytes", CLIENTS_POOL);
   }
 
   private static void requireSameCharge(long whenNew, long whenOld) throws GrowthException {

@@ -42,6 +42,7 @@ final class Residents implements AutoCloseable {
   private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
   private final Semaphore free = new Semaphore(IN_FLIGHT);
   private final CompletableFuture<String> failure = new CompletableFuture<>();
+  private volatile boolean reachedLimit;
   private long turns;
 
   /** Reads of long keys that do not exist: many bytes for little work, and none for the store. */
@@ -86,6 +87,15 @@ final class Residents implements AutoCloseable {
 
   private void next() {
     all.get((int) (turns++ % COUNT)).send();
+  }
+
+  boolean hasFailed() {
+    return failure.isDone();
+  }
+
+  /** Whether the node has refused a watch for lack of memory or another resource. */
+  boolean hasReachedLimit() {
+    return reachedLimit;
   }
 
   /**
@@ -171,6 +181,9 @@ final class Residents implements AutoCloseable {
       if (response.hasCreated()) {
         free.release();
       } else if (response.hasRefused()) {
+        if (response.getRefused().getProblem().getReason().equals("LIMIT_REACHED")) {
+          reachedLimit = true;
+        }
         fail("its watch was refused: " + response.getRefused());
       }
     }
