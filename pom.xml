@@ -843,13 +843,6 @@
             <executions>
               <execution>
                 <id>default-test</id>
-                <phase>none</phase>
-              </execution>
-              <execution>
-                <id>second-java</id>
-                <goals>
-                  <goal>test</goal>
-                </goals>
                 <configuration>
                   <jvm>${tests.second-java}</jvm>
                   <reportsDirectory>${project.build.directory}/second-java-reports</reportsDirectory>
