@@ -210,10 +210,12 @@ final class ReleaseRecordTest {
     String before = Files.readString(readme);
     succeed(COMPARISON);
 
-    run(
-        "jq '.rows[0].figures[0].problem = \"timeout\"' ../complete >../comparison; long_run compare");
-    assertThat(resultOf("compare")).isEqualTo("failed");
-    assertThat(readme).hasContent(before);
+    for (String flaw :
+        List.of(".rows[0].figures[0].problem = \"timeout\"", ".warnings = [\"another JVM\"]")) {
+      run("jq '" + flaw + "' ../complete >../comparison; long_run compare");
+      assertThat(resultOf("compare")).as(flaw).isEqualTo("failed");
+      assertThat(readme).hasContent(before);
+    }
 
     succeed("cp ../complete ../comparison; long_run compare");
     assertThat(readme)
