@@ -196,7 +196,7 @@ final class NodeStarter {
             storage, consensus, log, reads, watches, named, leases, identity, tls, accesses);
     RequestLayer requests = requests(context, storage, tracer);
     opened.first(requests::close);
-    accountMemory(requests, consensus, store);
+    accountMemory(requests, consensus, store, named);
     leaderTasks.watchDisks(requests.disks()::isLow);
     leaderTasks.watchLists(requests.reads().lists()::oldestRevision);
     ApiServer api = api(requests);
@@ -222,10 +222,11 @@ final class NodeStarter {
   }
 
   private static void accountMemory(
-      RequestLayer requests, Replication consensus, RocksStateStore store) {
+      RequestLayer requests, Replication consensus, RocksStateStore store, WatcherRegistry named) {
     requests.monitor().track("caches", "raft_log", consensus::cachedLogBytes);
     requests.monitor().track("caches", "rows", store::rowCacheBytes);
     requests.monitor().track("caches", "segments", store::segmentBytes);
+    requests.monitor().track("caches", "watchers", named::sizeBytes);
     if (consensus instanceof ConsensusNode voter) {
       voter.overloadedWhile(requests.memory()::isContended);
     }

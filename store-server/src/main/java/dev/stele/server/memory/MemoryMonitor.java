@@ -126,7 +126,7 @@ public final class MemoryMonitor {
     return budget.clientBytes(purpose) + budget.protectedBytes(purpose);
   }
 
-  /** Adds a part of the node that keeps within its own {@link HeapShares share}. */
+  /** Adds a part of the node that keeps within its own limit or {@link HeapShares share}. */
   public void track(String pool, String purpose, LongSupplier bytes) {
     parts.add(bytes);
     used(pool, purpose, bytes);

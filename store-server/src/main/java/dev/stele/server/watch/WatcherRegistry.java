@@ -45,6 +45,12 @@ public final class WatcherRegistry implements NamedWatchers {
 
   private static final int SELECTOR_BYTES_PER_SLOT = 2 << 10;
 
+  /** The heap of a session with its name and metric series, without selected keys or refusals. */
+  private static final long SESSION_BYTES = 1_152;
+
+  /** The heap of a refusal, without the characters of its text. */
+  private static final long REFUSAL_BYTES = 112;
+
   private final String node;
   private final long start;
   private final Ticker ticker;
@@ -184,6 +190,16 @@ public final class WatcherRegistry implements NamedWatchers {
   /** The number of known names. */
   public synchronized int count() {
     return sessions.size();
+  }
+
+  /** The approximate heap of all watchers. It outlives their streams, so no call is charged. */
+  public synchronized long sizeBytes() {
+    long bytes = textChars * Character.BYTES;
+    for (WatcherSession session : sessions.values()) {
+      bytes += SESSION_BYTES + session.selector.sizeBytes();
+      bytes += REFUSAL_BYTES * session.refusals.size();
+    }
+    return bytes;
   }
 
   /** The known names. */

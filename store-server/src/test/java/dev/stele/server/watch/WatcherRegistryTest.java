@@ -112,6 +112,19 @@ final class WatcherRegistryTest {
   }
 
   @Test
+  void aWatcherIsAccountedUntilItIsForgotten() {
+    Seat seat = seat("a", 1);
+    long withoutRefusals = registry.sizeBytes();
+    assertThat(withoutRefusals).isPositive();
+    seat.report(5, "€".repeat(1_000));
+    seat.close();
+    assertThat(registry.sizeBytes()).isGreaterThan(withoutRefusals + 2_000);
+    pass(WatcherRegistry.RETENTION.toNanos());
+    registry.sweep();
+    assertThat(registry.sizeBytes()).isZero();
+  }
+
+  @Test
   void ofTooManyRefusalsTheEarliestAndTheLatestAreKept() {
     Seat seat = seat("a", 1);
     for (int revision = WatcherRegistry.REFUSALS_MAX + 2; revision >= 1; revision--) {
