@@ -224,7 +224,8 @@ final class NodeStarter {
   private static void accountMemory(
       RequestLayer requests, Replication consensus, RocksStateStore store, WatcherRegistry named) {
     requests.monitor().track("caches", "raft_log", consensus::cachedLogBytes);
-    requests.monitor().track("caches", "rows", store::rowCacheBytes);
+    requests.monitor().trackOffHeap("caches", "rows", store::rowCacheBytes);
+    requests.monitor().track("caches", "callers", store::callerCacheBytes);
     requests.monitor().track("caches", "segments", store::segmentBytes);
     requests.monitor().track("caches", "watchers", named::sizeBytes);
     if (consensus instanceof ConsensusNode voter) {

@@ -61,7 +61,7 @@ public final class GuardedPage implements Route.Resource {
     this.context = context;
     this.hosts = new TrustedHosts(hosts, context.cluster());
     this.thread = thread;
-    this.tokens = TokenCallers.of(context, thread);
+    this.tokens = TokenCallers.ofPage(context, thread);
     this.page = page;
   }
 

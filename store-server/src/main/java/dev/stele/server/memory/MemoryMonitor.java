@@ -132,6 +132,11 @@ public final class MemoryMonitor {
     used(pool, purpose, bytes);
   }
 
+  /** Adds a part whose memory explains nothing of the live heap. */
+  public void trackOffHeap(String pool, String purpose, LongSupplier bytes) {
+    used(pool, purpose, bytes);
+  }
+
   private void used(String pool, String purpose, LongSupplier bytes) {
     Gauge.builder("stele.memory.used.bytes", bytes::getAsLong)
         .description("Memory in use, by pool and purpose")

@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
  * the state, so nothing changes while it reads.
  */
 final class LatestView implements View {
-  /** The maximum number of callers whose rights are cached. */
-  private static final int RIGHTS_MAX = 10_000;
+  /** Holds the rights of about 4,000 callers without groups. */
+  static final long RIGHTS_BYTES = 4L << 20;
 
   /** Each write replaces its session, so a larger cache does not keep sessions longer. */
   private static final long SESSION_BYTES = 8L << 20;
@@ -61,11 +61,17 @@ final class LatestView implements View {
   private final Function<SessionId, Optional<Session>> loadSession =
       id -> ask(view -> view.session(id));
 
+  @SuppressWarnings("UnnecessaryLambda")
+  private final Function<Principal, Optional<Rights>> loadRights =
+      caller -> Optional.of(permissions().of(caller));
+
   private final Map<String, KeptTally> tallies = new HashMap<>();
 
   /** What the callers of recent commands may do, by the present permissions. */
-  private final Map<Principal, Rights> rights = new HashMap<>();
+  private final RowCache<Principal, Rights> rights =
+      new RowCache<>(RIGHTS_BYTES, (who, its) -> who.heapBytes() + its.orElseThrow().heapBytes());
 
+  private volatile long callerBytes;
   private @Nullable Permissions permissions;
   private final RefCount uses;
   private final MemTables memTables;
@@ -133,6 +139,12 @@ final class LatestView implements View {
       SessionChange change = effects.sessions().get(i);
       sessions.put(change.id(), change.after());
     }
+    callerBytes = sessions.sizeBytes() + rights.sizeBytes();
+  }
+
+  /** The heap of the cached sessions and rights, as of the last entry. Any thread. */
+  long callerBytes() {
+    return callerBytes;
   }
 
   private void tally(Row row) {
@@ -179,11 +191,7 @@ final class LatestView implements View {
 
   @Override
   public Rights granted(Principal caller) {
-    if (rights.size() >= RIGHTS_MAX) {
-      rights.clear();
-    }
-    Rights known = rights.get(caller);
-    return known != null ? known : rights.computeIfAbsent(caller, permissions()::of);
+    return rights.row(caller, loadRights).orElseThrow();
   }
 
   @Override
@@ -354,6 +362,11 @@ final class LatestView implements View {
       if (before != null) {
         bytes -= sizeBytes(key, before);
       }
+    }
+
+    void clear() {
+      rows.clear();
+      bytes = 0;
     }
 
     private void dropEldest() {

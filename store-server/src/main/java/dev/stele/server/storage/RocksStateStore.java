@@ -562,6 +562,11 @@ public final class RocksStateStore implements StateStore {
     return latest.offHeapRows().allocatedBytes();
   }
 
+  /** The heap of the cached sessions and rights of recent writers. Any thread. */
+  public long callerCacheBytes() {
+    return latest.callerBytes();
+  }
+
   /** The heap of the {@link SegmentCache}. Any thread. */
   public long segmentBytes() {
     return memTables.current().base().segments().heapBytes();

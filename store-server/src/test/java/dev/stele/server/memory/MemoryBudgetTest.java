@@ -255,6 +255,8 @@ final class MemoryBudgetTest {
             budget, nanos::get, meters, () -> new MemoryUsage(0, live.get(), 200 * MIB, 200 * MIB));
     Account account = budget.open("a");
     account.tryReserve(Purpose.REQUEST, MIB);
+    monitor.track("caches", "events", () -> 2 * MIB);
+    monitor.trackOffHeap("caches", "rows", () -> 8 * MIB);
 
     live.set(180 * MIB);
     monitor.check();
@@ -262,7 +264,7 @@ final class MemoryBudgetTest {
     assertThat(account.fits(Purpose.WATCH, 1)).isFalse();
     assertThat(account.fits(Purpose.CALL, 4 << 10)).isTrue();
     assertThat(meters.get("stele.memory.backstop").counter().count()).isEqualTo(1);
-    assertThat(meters.get("stele.memory.unaccounted.bytes").gauge().value()).isEqualTo(179.0 * MIB);
+    assertThat(meters.get("stele.memory.unaccounted.bytes").gauge().value()).isEqualTo(177.0 * MIB);
 
     nanos.addAndGet(MemoryMonitor.SHEDDING_TIME.toNanos());
     monitor.check();

@@ -22,10 +22,8 @@ import java.net.SocketAddress;
 import java.time.Clock;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -50,20 +48,13 @@ public final class TokenCallers {
   /** Maximum concurrent checks of unknown tokens and of JWTs that this node has not seen. */
   static final int CHECKS_MAX = 1_000;
 
-  /** Maximum cached JWTs with a verified signature. */
-  static final int KNOWN_MAX = 10_000;
-
   private final StateStore store;
   private final ReadIndex readIndex;
   private final AccessGuard accesses;
   private final Clock clock;
   private final Executor checker;
   private final InFlightLimit checks = new InFlightLimit(CHECKS_MAX);
-
-  /** Keyed by SHA-256, with the last permissions revision at which each was valid. */
-  private final Map<String, Checked> jwts = new ConcurrentHashMap<>();
-
-  private record Checked(Valid valid, long authRevision) {}
+  private final JwtCache jwts;
 
   /**
    * @param authRevision the verdict reflects the permissions at this revision, or a later one
@@ -78,6 +69,13 @@ public final class TokenCallers {
         node.store(), node.readIndex(), node.accesses(), Clock.systemUTC(), checker);
   }
 
+  /** The same with a small cache, for one diagnostic page. */
+  public static TokenCallers ofPage(ServerContext node, Executor checker) {
+    JwtCache jwts = new JwtCache(JwtCache.PAGE_BYTES);
+    return new TokenCallers(
+        node.store(), node.readIndex(), node.accesses(), Clock.systemUTC(), checker, jwts);
+  }
+
   /**
    * @param store holds the token hashes and the JWT issuers
    * @param readIndex signals when this node's state is fresh enough to conclude that a token does
@@ -87,6 +85,17 @@ public final class TokenCallers {
    */
   public TokenCallers(
       StateStore store, ReadIndex readIndex, AccessGuard accesses, Clock clock, Executor checker) {
+    this(store, readIndex, accesses, clock, checker, new JwtCache(JwtCache.API_BYTES));
+  }
+
+  private TokenCallers(
+      StateStore store,
+      ReadIndex readIndex,
+      AccessGuard accesses,
+      Clock clock,
+      Executor checker,
+      JwtCache jwts) {
+    this.jwts = jwts;
     this.store = store;
     this.readIndex = readIndex;
     this.accesses = accesses;
@@ -130,12 +139,7 @@ public final class TokenCallers {
     if (!token.isJwt()) {
       return evaluate(token) instanceof Valid valid ? Optional.of(valid) : Optional.empty();
     }
-    Checked checked = jwts.get(token.sha256());
-    return checked != null
-            && checked.authRevision() == store.meta().authRevision()
-            && clock.millis() < checked.valid().expiresAtMillis()
-        ? Optional.of(checked.valid())
-        : Optional.empty();
+    return jwts.get(token.sha256(), store.meta().authRevision(), clock.millis());
   }
 
   private CompletableFuture<Check> check(
@@ -174,10 +178,7 @@ public final class TokenCallers {
       }
       Verdict verdict = JwtVerifier.verify(token, permissions, clock.instant());
       if (verdict instanceof Valid valid) {
-        if (jwts.size() >= KNOWN_MAX) {
-          jwts.clear();
-        }
-        jwts.put(token.sha256(), new Checked(valid, snapshot.meta().authRevision()));
+        jwts.put(token.sha256(), snapshot.meta().authRevision(), valid);
       }
       return verdict;
     }

@@ -56,6 +56,19 @@ public record Principal(
     return kind == Kind.ANONYMOUS ? "" : name;
   }
 
+  /** The approximate heap that the principal takes. Nothing replicated may depend on it. */
+  public int heapBytes() {
+    int bytes = 64 + heapBytes(name) + heapBytes(credential) + heapBytes(publicKey);
+    for (String group : groups) {
+      bytes += heapBytes(group);
+    }
+    return bytes;
+  }
+
+  private static int heapBytes(String text) {
+    return 48 + Character.BYTES * text.length();
+  }
+
   /** The type of a principal. */
   public enum Kind {
     /** The store itself. No caller can be this. */

@@ -118,6 +118,11 @@ public final class Rights {
     return exclusion == null ? missing : exclusion;
   }
 
+  /** The approximate heap of these rights, without what they share with the permissions. */
+  public int heapBytes() {
+    return 256 + 8 * roles.size() + Character.BYTES * explain("").length();
+  }
+
   /** Whether the caller has the role {@code admin}, or is a node. */
   public boolean isAdmin() {
     return admin;
