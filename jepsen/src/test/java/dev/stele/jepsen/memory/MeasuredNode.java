@@ -85,6 +85,8 @@ final class MeasuredNode implements AutoCloseable {
         // Forced collections must not cause an election.
         "raft.election-timeout-min=" + (ports.size() > 1 ? "4s" : "300ms"),
         "raft.election-timeout-max=" + (ports.size() > 1 ? "6s" : "600ms"),
+        // A scrub holds a fact while it pauses, which would be blamed on the load of that moment.
+        "storage.scrub-interval=0s",
         "raft.min-free-space=128MiB",
         "storage.reserve=256MiB");
   }
