@@ -108,7 +108,7 @@ final class NodeChangeIT {
     assertAllHoldTheSame(endpoints, 3);
   }
 
-  /** Waits for the HTTP port, which opens last. The API port opens while the node still starts. */
+  /** One that is up, as an operator would see to before adding it. */
   private Newcomer newcomer(int number) {
     Newcomer started = cluster.startNewcomer(number);
     String[] api = started.api().split(":", -1);
@@ -117,7 +117,7 @@ final class NodeChangeIT {
         .ignoreExceptionsInstanceOf(ConnectException.class)
         .until(
             () -> {
-              try (Socket listening = new Socket(api[0], Integer.parseInt(api[1]) + 2)) {
+              try (Socket listening = new Socket(api[0], Integer.parseInt(api[1]))) {
                 return listening.isConnected();
               }
             });
