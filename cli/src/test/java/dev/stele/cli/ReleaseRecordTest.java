@@ -50,7 +50,7 @@ final class ReleaseRecordTest {
         list) jq -n '{faults: [{name: ("none", "kill", "dns", "versions", "processes", "ring")}], mutants: [{name: ("a", "b", "c")}]}' ;;
         run) for fault in ${4//,/ }; do cell "$out" "$fault" VALID && echo "$fault ${*:9}" | xargs >>../ran; done ;;
         mutants) for mutant in ${4//,/ }; do cell "$out/$mutant" kill ANOMALIES; done && cell "$out/unmutated" kill VALID ;;
-        aging) [[ $arguments != *--mutant* ]] || exit "$MUTANT_EXIT" ;;
+        aging) [[ $arguments != *--mutant* ]] || { echo "keeps growing: $GROWING" >&2; exit "$MUTANT_EXIT"; } ;;
         compare) cat ../comparison ;;
       esac
       """;
@@ -188,8 +188,12 @@ final class ReleaseRecordTest {
 
   @Test
   void aMutantCountsOnlyIfTheRunReportsAViolation() throws Exception {
+    run("export GROWING=threads MUTANT_EXIT=1; long_run aging");
+    assertThat(resultOf("aging")).as("after an unrelated violation").isEqualTo("failed");
+
+    String growing = "GROWING='files, RocksDB data files, idle clients are charged'";
     for (int code : List.of(0, 3, 1)) {
-      run("export MUTANT_EXIT=" + code + "; long_run aging");
+      run("export " + growing + " MUTANT_EXIT=" + code + "; long_run aging");
       assertThat(resultOf("aging")).isEqualTo(code == 1 ? "passed" : "failed");
     }
   }
