@@ -199,6 +199,17 @@ final class ReleaseRecordTest {
   }
 
   @Test
+  void aPartDoesNotInheritTheTestSummaryOfAnother() throws Exception {
+    succeed(
+        """
+        summary=server/target/failsafe-reports/failsafe-summary.xml
+        run_part() { mkdir -p "${summary%/*}" && [[ ! -e $summary ]] && touch "$summary"; }
+        long_run memory simulations
+        """);
+    assertThat(resultOf("simulations")).isEqualTo("passed");
+  }
+
+  @Test
   void onlyARunOfCommittedSourcesCounts() throws Exception {
     succeed("run_part() { true; }; touch new; long_run rest; rm new");
     succeed("run_part() { true; }; STELE_SKIP_FAULT_TESTS=1 long_run rest");
