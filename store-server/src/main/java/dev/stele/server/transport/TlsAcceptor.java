@@ -28,6 +28,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,7 +48,7 @@ public final class TlsAcceptor implements AutoCloseable {
   /** The first byte of a TLS connection: a record of the handshake (RFC 8446, 5.1). */
   private static final int HANDSHAKE_RECORD = 0x16;
 
-  private static final int THREADS = 2;
+  static final int THREADS = 2;
 
   private static final Logger log = LoggerFactory.getLogger(TlsAcceptor.class);
 
@@ -55,6 +56,7 @@ public final class TlsAcceptor implements AutoCloseable {
   private final int maxPending;
   private final AtomicInteger pending = new AtomicInteger();
   private final ThreadPoolExecutor threads;
+  private final HandshakeQueue queue;
   private final Counter refused;
 
   /**
@@ -74,6 +76,7 @@ public final class TlsAcceptor implements AutoCloseable {
             new LinkedBlockingQueue<>(),
             WorkerThread.named("stele-handshake"));
     threads.allowCoreThreadTimeOut(true);
+    queue = new HandshakeQueue(threads);
     refused =
         Counter.builder("stele.rejected")
             .description("Requests that were rejected or dropped")
@@ -82,7 +85,7 @@ public final class TlsAcceptor implements AutoCloseable {
   }
 
   Executor threads() {
-    return threads;
+    return queue;
   }
 
   /** Whether the certificate of {@code caller} is valid for the peer {@code relay/ID}. */
@@ -124,11 +127,38 @@ public final class TlsAcceptor implements AutoCloseable {
     threads.shutdownNow();
   }
 
+  /** Netty buffers all input while a task waits. A client sends almost none before the reply. */
+  private static final class QueuedSslHandler extends SslHandler {
+    private static final int MAX_EARLY_BYTES = 16 << 10;
+
+    private final HandshakeQueue.Handshake tasks;
+    private long earlyBytes;
+
+    QueuedSslHandler(SSLEngine engine, HandshakeQueue.Handshake tasks) {
+      super(engine, tasks);
+      this.tasks = tasks;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext handler, Object message) throws Exception {
+      if (tasks.isWaiting() && message instanceof ByteBuf bytes) {
+        earlyBytes += bytes.readableBytes();
+        if (earlyBytes > MAX_EARLY_BYTES) {
+          bytes.release();
+          ChannelFuture unused = handler.close();
+          return;
+        }
+      }
+      super.channelRead(handler, message);
+    }
+  }
+
   /** Waits for the client's first byte. */
   private final class FirstByte extends ChannelInboundHandlerAdapter {
     private final ServerTls context;
     private final String[] protocols;
     private final Connection connection;
+    private final HandshakeQueue.Handshake tasks = queue.newHandshake();
 
     private @Nullable SslHandler handshake;
     private @Nullable ScheduledFuture<?> deadline;
@@ -166,7 +196,7 @@ public final class TlsAcceptor implements AutoCloseable {
         handler.fireChannelRead(message);
         return;
       }
-      SslHandler begun = new SslHandler(context.serverEngine(protocols), threads);
+      SslHandler begun = new QueuedSslHandler(context.serverEngine(protocols), tasks);
       begun.setHandshakeTimeoutMillis(HANDSHAKE.toMillis());
       handshake = begun;
       handler.pipeline().addBefore(handler.name(), "tls", begun);
@@ -213,6 +243,7 @@ public final class TlsAcceptor implements AutoCloseable {
     @Override
     public void handlerRemoved(ChannelHandlerContext handler) {
       pending.decrementAndGet();
+      tasks.end();
       ScheduledFuture<?> running = deadline;
       if (running != null) {
         running.cancel(false);

@@ -176,6 +176,12 @@ public final class TokenCallers {
       if (!token.isJwt()) {
         return evaluate(token.sha256(), permissions);
       }
+      // Another call with this JWT may have been ahead in the queue.
+      Optional<Valid> cached =
+          jwts.get(token.sha256(), snapshot.meta().authRevision(), clock.millis());
+      if (cached.isPresent()) {
+        return cached.get();
+      }
       Verdict verdict = JwtVerifier.verify(token, permissions, clock.instant());
       if (verdict instanceof Valid valid) {
         jwts.put(token.sha256(), snapshot.meta().authRevision(), valid);

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadPoolExecutor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Orders the tasks of TLS handshakes, so that handshakes complete even while thousands of clients
+ * reconnect. In arrival order, each step of a handshake would wait for the whole queue. Clients
+ * would time out between the steps, and their retries would keep the queue full.
+ *
+ * <p>A handshake that has begun goes first. Other tasks are taken alternately from both ends: the
+ * newest has a client that will still wait, and the oldest must not starve. Thread-safe.
+ */
+final class HandshakeQueue implements Executor {
+  private final ThreadPoolExecutor threads;
+  private final Deque<Runnable> begun = new ArrayDeque<>();
+  private final Deque<Runnable> waiting = new ArrayDeque<>();
+
+  /** The threads get this once for each queued task. */
+  private final Runnable turn = this::runNext;
+
+  private boolean tookOldest;
+
+  HandshakeQueue(ThreadPoolExecutor threads) {
+    this.threads = threads;
+  }
+
+  /** Queues a task like the first one of a handshake. */
+  @Override
+  public void execute(Runnable task) {
+    add(waiting, task);
+  }
+
+  Handshake newHandshake() {
+    return new Handshake();
+  }
+
+  private synchronized void add(Deque<Runnable> queue, Runnable task) {
+    threads.execute(turn);
+    queue.add(task);
+  }
+
+  private synchronized void cancel(Runnable task) {
+    if (waiting.remove(task)) {
+      threads.remove(turn);
+    }
+  }
+
+  private void runNext() {
+    Runnable task = take();
+    if (task != null) {
+      task.run();
+    }
+  }
+
+  private synchronized @Nullable Runnable take() {
+    if (!begun.isEmpty()) {
+      return begun.poll();
+    }
+    tookOldest = !tookOldest;
+    return tookOldest ? waiting.pollFirst() : waiting.pollLast();
+  }
+
+  /** Runs the tasks of one connection, which has one at a time. */
+  final class Handshake implements Executor {
+    private volatile @Nullable Runnable queuedFirst;
+    private volatile boolean hasPriority;
+    private volatile boolean ended;
+
+    @Override
+    public void execute(Runnable task) {
+      if (hasPriority) {
+        add(begun, task);
+        return;
+      }
+      Runnable first =
+          () -> {
+            queuedFirst = null;
+            hasPriority = !ended;
+            task.run();
+          };
+      queuedFirst = first;
+      add(waiting, first);
+    }
+
+    /** Whether the first task is still in the queue. */
+    boolean isWaiting() {
+      return queuedFirst != null && !ended;
+    }
+
+    /** The handshake has succeeded, or its connection is closed. */
+    void end() {
+      ended = true;
+      hasPriority = false;
+      Runnable task = queuedFirst;
+      if (task != null) {
+        cancel(task);
+      }
+    }
+  }
+}
