@@ -100,7 +100,7 @@ public final class SandboxRun {
                 environment,
                 together.get(0).nodes(),
                 SETTINGS,
-                own(),
+                own(together.get(0).isSecure()),
                 folder.resolve("logs"),
                 Sandbox.mayMountDisks(environment),
                 together.stream().anyMatch(cell -> cell.fault().needsPreload()),
@@ -158,11 +158,15 @@ public final class SandboxRun {
         .toList();
   }
 
-  private Map<String, String> own() {
+  private Map<String, String> own(boolean secure) {
     Map<String, String> own = new HashMap<>(servers);
-    own.put(
-        Sandbox.JAVA_OPTIONS,
-        "-XX:-UsePerfData " + environment.getOrDefault(Sandbox.JAVA_OPTIONS, ""));
+    String options = environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
+    if (secure && options.startsWith(Sandbox.ONLY_C1)) {
+      // C1 encrypts many times slower. The launcher's own tuning uses C2 for just that code.
+      options = options.substring(Sandbox.ONLY_C1.length());
+      own.put("STELE_SERVER_LOAD", "light");
+    }
+    own.put(Sandbox.JAVA_OPTIONS, "-XX:-UsePerfData " + options);
     own.put("STELE_SERVER_HEAP", "512m");
     return own;
   }

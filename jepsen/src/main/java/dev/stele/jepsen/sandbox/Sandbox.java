@@ -40,6 +40,9 @@ public enum Sandbox {
   /** Flags of the JVMs of servers and clients, in their environment. */
   public static final String JAVA_OPTIONS = "STELE_JAVA_OPTS";
 
+  /** Under a light load, {@link #JAVA_OPTIONS} begin with this flag. */
+  public static final String ONLY_C1 = "-XX:TieredStopAtLevel=1";
+
   private static final List<String> AS_ROOT =
       List.of("--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child");
 
@@ -104,9 +107,7 @@ public enum Sandbox {
     ProcessBuilder builder = around(command);
     builder.environment().put("STELE_NO_BUILD", "1");
     if (light) {
-      builder
-          .environment()
-          .merge(JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", (given, more) -> more + " " + given);
+      builder.environment().merge(JAVA_OPTIONS, ONLY_C1, (given, more) -> more + " " + given);
     }
     Process process = builder.start();
     // The sandbox ends when this stream is closed, even if this process is killed.
