@@ -3,8 +3,8 @@ package dev.stele.server.transport;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Queue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * newest has a client that will still wait, and the oldest must not starve. Thread-safe.
  */
 final class HandshakeQueue implements Executor {
-  private final ThreadPoolExecutor threads;
+  private final Executor threads;
+  private final Queue<Runnable> turns;
   private final Deque<Runnable> begun = new ArrayDeque<>();
   private final Deque<Runnable> waiting = new ArrayDeque<>();
 
@@ -25,8 +26,12 @@ final class HandshakeQueue implements Executor {
 
   private boolean tookOldest;
 
-  HandshakeQueue(ThreadPoolExecutor threads) {
+  /**
+   * @param turns the queue from which {@code threads} take their tasks
+   */
+  HandshakeQueue(Executor threads, Queue<Runnable> turns) {
     this.threads = threads;
+    this.turns = turns;
   }
 
   /** Queues a task like the first one of a handshake. */
@@ -46,7 +51,7 @@ final class HandshakeQueue implements Executor {
 
   private synchronized void cancel(Runnable task) {
     if (waiting.remove(task)) {
-      threads.remove(turn);
+      turns.remove(turn);
     }
   }
 

@@ -76,7 +76,7 @@ public final class TlsAcceptor implements AutoCloseable {
             new LinkedBlockingQueue<>(),
             WorkerThread.named("stele-handshake"));
     threads.allowCoreThreadTimeOut(true);
-    queue = new HandshakeQueue(threads);
+    queue = new HandshakeQueue(threads, threads.getQueue());
     refused =
         Counter.builder("stele.rejected")
             .description("Requests that were rejected or dropped")
@@ -145,6 +145,10 @@ public final class TlsAcceptor implements AutoCloseable {
         earlyBytes += bytes.readableBytes();
         if (earlyBytes > MAX_EARLY_BYTES) {
           bytes.release();
+          log.atInfo()
+              .addKeyValue("from", handler.channel().remoteAddress())
+              .addKeyValue("limitBytes", MAX_EARLY_BYTES)
+              .log("closing a connection that sent too much data before its TLS handshake");
           ChannelFuture unused = handler.close();
           return;
         }

@@ -3,15 +3,14 @@ package dev.stele.server.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Simulates reconnecting clients. The node runs one task in each tick. */
@@ -19,14 +18,8 @@ final class HandshakeQueueTest {
   private static final int STEPS = 3;
   private static final int ROUND_TRIP_TICKS = 3;
 
-  private final ThreadPoolExecutor threads =
-      new ThreadPoolExecutor(1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>()) {
-        @Override
-        public void execute(Runnable task) {
-          getQueue().add(task);
-        }
-      };
-  private final HandshakeQueue queue = new HandshakeQueue(threads);
+  private final Queue<Runnable> turns = new ArrayDeque<>();
+  private final HandshakeQueue queue = new HandshakeQueue(turns::add, turns);
   private final List<Client> unconnected = new ArrayList<>();
   private final Map<Integer, Runnable> replies = new HashMap<>();
   private boolean inArrivalOrder;
@@ -60,7 +53,7 @@ final class HandshakeQueueTest {
         handshake.end();
         unconnected.remove(this);
       } else {
-        Executor executor = inArrivalOrder ? threads : handshake;
+        Executor executor = inArrivalOrder ? turns::add : handshake;
         executor.execute(
             () -> replies.put(now + ROUND_TRIP_TICKS, () -> step(attemptDeadline, left - 1)));
       }
@@ -77,7 +70,7 @@ final class HandshakeQueueTest {
     for (int end = now + ticks; now < end; now++) {
       Optional.ofNullable(replies.remove(now)).ifPresent(Runnable::run);
       unconnected.forEach(Client::tick);
-      Runnable task = threads.getQueue().poll();
+      Runnable task = turns.poll();
       if (task != null) {
         task.run();
       }
@@ -126,6 +119,6 @@ final class HandshakeQueueTest {
   void abandonedHandshakesLeaveTheQueue() {
     reconnect(500, 10, 10);
     run(200);
-    assertThat(threads.getQueue()).hasSizeLessThanOrEqualTo(500);
+    assertThat(turns).hasSizeLessThanOrEqualTo(500);
   }
 }
