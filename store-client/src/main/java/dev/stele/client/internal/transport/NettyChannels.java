@@ -169,6 +169,11 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   }
 
   @Override
+  public boolean usesTls() {
+    return tls.isPresent();
+  }
+
+  @Override
   public long connectTimeoutNanos() {
     return connectTimeout.toNanos();
   }
