@@ -94,11 +94,7 @@ public final class StoreClientBuilder {
     return this;
   }
 
-  /**
-   * Sets the timeout for connecting to a node: above zero, at most 60 s; 1 s by default. During an
-   * outage, a node that accepts the connection gets up to four times as long to respond, or up to
-   * 10 s for its TLS handshake.
-   */
+  /** Sets the timeout for connecting to a node: above zero, at most 60 s; 1 s by default. */
   public StoreClientBuilder connectTimeout(Duration timeout) {
     connectTimeout = checkTimeout("connectTimeout", timeout);
     return this;

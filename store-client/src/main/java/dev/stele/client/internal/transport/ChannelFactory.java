@@ -27,11 +27,6 @@ public interface ChannelFactory {
   /** Reads the files with the certificates now. */
   default void reloadCredentials() {}
 
-  /** Whether each connection costs the node a TLS handshake. */
-  default boolean usesTls() {
-    return false;
-  }
-
   /** How long establishing a connection may take. */
   default long connectTimeoutNanos() {
     return TimeUnit.SECONDS.toNanos(1);

@@ -38,17 +38,28 @@ public final class EndpointConnection {
 
   private static final int MAX_DOUBLINGS = 7;
 
+  /** Consecutive reconnects back off, so that an outage causes no storm of handshakes. */
+  private static final int MAX_RECONNECT_DOUBLINGS = 2;
+
+  /** A busy connection records its progress only this often, to keep shared writes rare. */
+  private static final long COARSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
   private final String address;
   private final ChannelFactory factory;
   private final Scheduler scheduler;
-  private final ReconnectPolicy reconnects;
   private final AtomicInteger failures = new AtomicInteger();
   private volatile long backsOffUntilNanos;
   private volatile @Nullable Open open;
 
   private volatile boolean closed;
 
+  /** When the connection was opened, or last served a call. */
+  private volatile long usefulNanos;
+
   private volatile boolean wrong;
+  private volatile boolean failing;
+  private long failingSinceNanos;
+  private volatile int reconnects;
 
   /**
    * The connection and its pipeline, created on the first call.
@@ -64,8 +75,7 @@ public final class EndpointConnection {
     this.factory = factory;
     this.scheduler = scheduler;
     this.backsOffUntilNanos = scheduler.nanoTime();
-    this.reconnects =
-        new ReconnectPolicy(factory.connectTimeoutNanos(), factory.usesTls(), backsOffUntilNanos);
+    this.usefulNanos = backsOffUntilNanos;
     factory.expect(address);
   }
 
@@ -102,7 +112,7 @@ public final class EndpointConnection {
   public void connectNow() {
     ManagedChannel channel = open().channel;
     if (channel.getState(true) == ConnectivityState.IDLE) {
-      reconnects.connecting(scheduler.nanoTime());
+      usefulNanos = scheduler.nanoTime();
     }
   }
 
@@ -120,7 +130,7 @@ public final class EndpointConnection {
       ManagedChannel channel, MethodDescriptor<Q, A> method, CallOptions options) {
     ConnectivityState state = channel.getState(false);
     if (state == ConnectivityState.IDLE) {
-      reconnects.connecting(scheduler.nanoTime());
+      usefulNanos = scheduler.nanoTime();
     } else if (state == ConnectivityState.TRANSIENT_FAILURE && failures.get() > 0) {
       // gRPC itself would wait up to two minutes before it connects again. Our retry policy has
       // decided that it is time.
@@ -170,7 +180,11 @@ public final class EndpointConnection {
 
   /** The connection served a call that needs a leader. */
   public void served(long nowNanos) {
-    reconnects.served(nowNanos);
+    if (failing || reconnects != 0 || nowNanos - usefulNanos >= COARSE_NANOS) {
+      usefulNanos = nowNanos;
+      failing = false;
+      reconnects = 0;
+    }
   }
 
   /**
@@ -183,12 +197,33 @@ public final class EndpointConnection {
    */
   public void unserved(long sinceNanos, long limitNanos) {
     Open there = open;
-    if (there != null
-        && reconnects.unserved(
-            there.channel.getState(false), sinceNanos, limitNanos, scheduler.nanoTime())) {
+    if (there != null && isDueForReconnect(there.channel.getState(false), sinceNanos, limitNanos)) {
       there.channel.enterIdle();
       there.together.rotate();
     }
+  }
+
+  private synchronized boolean isDueForReconnect(
+      ConnectivityState state, long sinceNanos, long limitNanos) {
+    if (!failing) {
+      failing = true;
+      failingSinceNanos = sinceNanos;
+    }
+    long now = scheduler.nanoTime();
+    long idleNanos = now - usefulNanos;
+    int doublings = Math.min(reconnects, MAX_RECONNECT_DOUBLINGS);
+    boolean due =
+        switch (state) {
+          case READY -> Math.min(idleNanos, now - failingSinceNanos) >= limitNanos << doublings;
+          // gRPC waits indefinitely for a peer that accepts the connection and then says nothing.
+          case CONNECTING -> idleNanos >= factory.connectTimeoutNanos() << doublings;
+          default -> false;
+        };
+    if (due) {
+      reconnects = doublings + 1;
+      usefulNanos = now;
+    }
+    return due;
   }
 
   /** The endpoint did not answer or cannot serve. Calls that fail together count as one failure. */
@@ -255,25 +290,12 @@ public final class EndpointConnection {
       int identity = factory.identity();
       BoundChannel connection = factory.open(address);
       ManagedChannel channel = connection.channel();
-      if (factory.usesTls()) {
-        trackHandshakes(channel);
-      }
       TransportThread loop = connection.loop();
       Open before = there == null ? null : retired(there);
       there = new Open(channel, pipeline(channel, loop), identity, before);
       open = there;
     }
     return there;
-  }
-
-  private void trackHandshakes(ManagedChannel channel) {
-    ConnectivityState state = channel.getState(false);
-    if (state == ConnectivityState.READY) {
-      reconnects.connected(scheduler.nanoTime());
-    }
-    if (state != ConnectivityState.SHUTDOWN) {
-      channel.notifyWhenStateChanged(state, () -> trackHandshakes(channel));
-    }
   }
 
   /**

@@ -169,11 +169,6 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   }
 
   @Override
-  public boolean usesTls() {
-    return tls.isPresent();
-  }
-
-  @Override
   public long connectTimeoutNanos() {
     return connectTimeout.toNanos();
   }
