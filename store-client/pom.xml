@@ -44,6 +44,11 @@
       <artifactId>grpc-stub</artifactId>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-util</artifactId>
+      <optional>true</optional>
+    </dependency>
 
     <dependency>
       <groupId>dev.stele</groupId>

@@ -28,7 +28,9 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.ProxySelector;
+import java.net.ServerSocket;
 import java.net.SocketAddress;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
@@ -223,7 +225,8 @@ final class NettyRequestTest {
   }
 
   @Test
-  void doesNotReconnectToADownNodeUntilACall() throws InterruptedException {
+  void doesNotReconnectToADownNodeUntilACall() throws IOException, InterruptedException {
+    int port = server.getPort();
     String away = address(server);
     server.shutdownNow().awaitTermination();
     try (NettyChannels channels =
@@ -234,6 +237,12 @@ final class NettyRequestTest {
         assertThatThrownBy(() -> facts.get(GetRequest.getDefaultInstance()))
             .hasMessageContaining("UNAVAILABLE");
         await().until(() -> channel.getState(false) == ConnectivityState.IDLE);
+      }
+      try (ServerSocket restarted = new ServerSocket(port, 0, InetAddress.getLoopbackAddress())) {
+        // gRPC would repeat each failed attempt after about a second, even on an idle channel.
+        restarted.setSoTimeout(2_500);
+        assertThatThrownBy(() -> restarted.accept().close())
+            .isInstanceOf(SocketTimeoutException.class);
       }
       channel.shutdownNow().awaitTermination(5, TimeUnit.SECONDS);
     }

@@ -115,6 +115,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
             .channelType(all.channelType())
             // Our own retries know what may be sent twice, and gRPC's would buffer each call.
             .disableRetry()
+            .defaultLoadBalancingPolicy(SingleAttemptBalancer.POLICY)
             .intercept(new StartAgain())
             .directExecutor()
             .withOption(
