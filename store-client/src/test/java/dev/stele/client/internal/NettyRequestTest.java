@@ -38,6 +38,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -102,6 +103,37 @@ final class NettyRequestTest {
         }
         assertThat(asked.get() > 0).isEqualTo(useProxy);
       }
+    } finally {
+      ProxySelector.setDefault(before);
+    }
+  }
+
+  @Test
+  void failedProxyLookupIsNotRepeatedUntilACall() throws InterruptedException {
+    Semaphore lookups = new Semaphore(0);
+    ProxySelector before = ProxySelector.getDefault();
+    ProxySelector.setDefault(
+        new ProxySelector() {
+          @Override
+          public List<Proxy> select(URI target) {
+            if (target.getPort() != server.getPort()) {
+              return List.of(Proxy.NO_PROXY);
+            }
+            lookups.release();
+            throw new IllegalStateException("the proxy is unknown");
+          }
+
+          @Override
+          public void connectFailed(URI target, SocketAddress proxy, IOException failure) {}
+        });
+    try (NettyChannels channels =
+        new NettyChannels(MAX_WAIT, "proxy", 1, Optional.empty(), Optional.empty())) {
+      ManagedChannel channel = channels.open(address(server)).channel();
+      assertThat(channel.getState(true)).isEqualTo(ConnectivityState.IDLE);
+      assertThat(lookups.tryAcquire(MAX_WAIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+      // gRPC would retry after about a second.
+      assertThat(lookups.tryAcquire(2_500, TimeUnit.MILLISECONDS)).isFalse();
+      channel.shutdownNow().awaitTermination(5, TimeUnit.SECONDS);
     } finally {
       ProxySelector.setDefault(before);
     }

@@ -133,7 +133,7 @@ public final class EndpointConnection {
       usefulNanos = scheduler.nanoTime();
     } else if (state == ConnectivityState.TRANSIENT_FAILURE && failures.get() > 0) {
       // gRPC itself would wait up to two minutes before it connects again. Our retry policy has
-      // decided that it is time.
+      // decided that it is time. The channels of NettyChannels go idle instead.
       channel.resetConnectBackoff();
     }
     return channel.newCall(method, options);

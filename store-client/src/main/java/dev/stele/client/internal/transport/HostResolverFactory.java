@@ -65,6 +65,7 @@ public final class HostResolverFactory extends NameResolver.Factory {
     private final Executor blocking;
     private final AddressWatch watch;
     private @Nullable Listener2 listener;
+    private boolean closed;
 
     Resolver(Args args) {
       this.args = args;
@@ -85,7 +86,10 @@ public final class HostResolverFactory extends NameResolver.Factory {
 
     @Override
     public void refresh() {
-      blocking.execute(this::route);
+      // gRPC schedules a retry even if the failure has just shut this resolver down.
+      if (!closed) {
+        blocking.execute(this::route);
+      }
     }
 
     /** A proxy resolves the host itself. */
@@ -135,6 +139,7 @@ public final class HostResolverFactory extends NameResolver.Factory {
 
     @Override
     public void shutdown() {
+      closed = true;
       watch.close();
     }
   }

@@ -141,7 +141,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   /**
    * Stops gRPC from reconnecting by itself. It would keep dialing an unreachable node and keep
    * unused connections open. This way it connects only for a call, whose sender controls the
-   * backoff.
+   * backoff. The channel's direct executor ensures that no failure is missed.
    */
   private static void restAfterFailures(ManagedChannel channel) {
     ConnectivityState now = channel.getState(false);
