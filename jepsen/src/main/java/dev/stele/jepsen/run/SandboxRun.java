@@ -163,7 +163,10 @@ public final class SandboxRun {
     String options = environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
     if (secure && options.startsWith(Sandbox.ONLY_C1)) {
       // C1 encrypts many times slower. The launcher's own tuning uses C2 for just that code.
-      options = options.substring(Sandbox.ONLY_C1.length());
+      // Its eager compilation would overload nodes that restart together on shared cores.
+      options =
+          "-XX:CompileThresholdScaling=0.5 -XX:CICompilerCount=6"
+              + options.substring(Sandbox.ONLY_C1.length());
       own.put("STELE_SERVER_LOAD", "light");
     }
     own.put(Sandbox.JAVA_OPTIONS, "-XX:-UsePerfData " + options);
