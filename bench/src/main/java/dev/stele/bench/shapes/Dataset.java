@@ -48,6 +48,7 @@ final class Dataset {
   private final int divisor;
   private final int size;
   private long pastRevision;
+  private boolean compacted;
   private int untouched = SMALL_KEYS;
 
   /**
@@ -78,6 +79,11 @@ final class Dataset {
 
   boolean hasLargeValues() {
     return store == Store.LARGE || store == Store.MIGRATED;
+  }
+
+  /** Whether {@link #fill} has compacted the history. */
+  boolean hasCompacted() {
+    return compacted;
   }
 
   /** The first of {@link #REPLACEABLE} live keys that nothing else reads or writes. */
@@ -177,6 +183,7 @@ final class Dataset {
     for (Protocol protocol : protocols) {
       setup.one(() -> protocol.compact(revision));
     }
+    compacted = true;
   }
 
   private CompletableFuture<Long> touch(Protocol protocol) {

@@ -59,8 +59,8 @@ final class Testbed implements AutoCloseable {
     Dataset data = new Dataset(store, 1);
     data.fill(new Setup(runner, Duration.ofMinutes(15)), all);
     // Stele reclaims compacted keys after its response, at a pace that leaves most of a core idle.
-    settle(
-        cluster.pids(), QUIET_CORES, Duration.ofSeconds(store.full() == Store.DELETED ? 60 : 10));
+    // That includes the history of all earlier stores.
+    settle(cluster.pids(), QUIET_CORES, Duration.ofSeconds(data.hasCompacted() ? 300 : 10));
     return data;
   }
 

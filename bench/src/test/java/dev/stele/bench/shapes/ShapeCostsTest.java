@@ -80,6 +80,7 @@ final class ShapeCostsTest {
   void anOperationReadsOnlyWhatItReturnsOrChanges(Store store) throws Exception {
     Dataset data = new Dataset(store, store == Store.DELETED || store == Store.HISTORY ? 20 : 100);
     data.fill(setup, PROTOCOLS);
+    assertThat(data.hasCompacted()).isEqualTo(store == Store.DELETED);
     writeToRocksDb();
     for (Operation operation : Operation.crossed()) {
       for (Client client : CLIENTS.stream().filter(operation::existsFor).toList()) {
