@@ -10,7 +10,7 @@
   <version>1</version>
 
   <properties>
-    <stele.version>1.0.0</stele.version>
+    <stele.version>1.1.0-SNAPSHOT</stele.version>
     <spring-boot.version>3.5.16</spring-boot.version>
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
