@@ -3,6 +3,8 @@ package dev.stele.client;
 
 import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.ElectorBuilder;
+import dev.stele.client.controller.LeaderInfo;
+import dev.stele.client.controller.LeaderWatch;
 import dev.stele.client.controller.Outbox;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.informer.InformerBuilder;
@@ -10,7 +12,10 @@ import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.replica.ReplicaBuilder;
 import dev.stele.client.rollout.LiveConfigBuilder;
 import dev.stele.client.rollout.Rollouts;
+import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * A client of one Stele cluster. Create one, share it among threads, and keep it for the life of
@@ -97,6 +102,48 @@ public interface StoreClient extends AutoCloseable {
    */
   default ElectorBuilder elector(String lease) {
     throw new UnsupportedOperationException("this client has no electors");
+  }
+
+  /**
+   * Reads the leader of an election, without campaigning; empty if there is none. The read is
+   * linearizable.
+   *
+   * @param lease as for {@link #elector}
+   */
+  default CompletableFuture<Optional<LeaderInfo>> leader(String lease) {
+    throw new UnsupportedOperationException("this client has no electors");
+  }
+
+  /**
+   * Follows the leader of an election, without campaigning. The listener receives the current
+   * leader and then each change, one at a time; empty means that there is none. A slow listener
+   * receives only the latest. If it throws, the exception is logged and the call is retried.
+   *
+   * @param lease as for {@link #elector}
+   */
+  default LeaderWatch watchLeader(String lease, Consumer<? super Optional<LeaderInfo>> listener) {
+    throw new UnsupportedOperationException("this client has no electors");
+  }
+
+  /**
+   * Returns the lock of this name, with a TTL of 10 s. This sends no request and keeps no state, so
+   * you need not cache the result.
+   *
+   * @param name any non-empty string: see {@link FencedLock#leaseName}
+   * @throws IllegalArgumentException if the name is empty
+   */
+  default FencedLock lock(String name) {
+    return lock(name, FencedLock.DEFAULT_TTL);
+  }
+
+  /**
+   * Like {@link #lock(String)}, with another TTL for the acquisitions through this object.
+   *
+   * @param ttl how long the lock outlives a crashed holder: 500 ms to 24 h
+   * @throws IllegalArgumentException if the name is empty or the TTL is out of range
+   */
+  default FencedLock lock(String name, Duration ttl) {
+    throw new UnsupportedOperationException("this client has no locks");
   }
 
   /**

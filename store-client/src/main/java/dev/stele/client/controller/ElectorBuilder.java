@@ -15,6 +15,17 @@ public interface ElectorBuilder {
    */
   ElectorBuilder ttl(Duration ttl);
 
+  /**
+   * Publishes an address while this process leads, for {@link dev.stele.client.StoreClient#leader}
+   * and {@link dev.stele.client.StoreClient#watchLeader}.
+   *
+   * @param address any text of 1 to 1,024 bytes, such as {@code host:port} or a URL
+   * @throws IllegalArgumentException if it is empty, too long or not well-formed Unicode
+   */
+  default ElectorBuilder address(String address) {
+    throw new UnsupportedOperationException("this elector cannot publish an address");
+  }
+
   /** Starts campaigning and returns immediately. */
   Elector start(Leader leader);
 }

@@ -11,6 +11,7 @@ import dev.stele.client.ClusterStatus;
 import dev.stele.client.ConnectionStatus;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
+import dev.stele.client.FencedLock;
 import dev.stele.client.Leases;
 import dev.stele.client.Members;
 import dev.stele.client.NodeChange;
@@ -22,6 +23,8 @@ import dev.stele.client.TenantInfo;
 import dev.stele.client.WatchBuilder;
 import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.ElectorBuilder;
+import dev.stele.client.controller.LeaderInfo;
+import dev.stele.client.controller.LeaderWatch;
 import dev.stele.client.controller.Outbox;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.ForbiddenException;
@@ -43,8 +46,10 @@ import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SystemScheduler;
 import dev.stele.client.internal.controller.Controllers;
+import dev.stele.client.internal.controller.Leaders;
 import dev.stele.client.internal.facts.DefaultFacts;
 import dev.stele.client.internal.lease.DefaultLeases;
+import dev.stele.client.internal.lease.Locks;
 import dev.stele.client.internal.registry.DefaultMembers;
 import dev.stele.client.internal.registry.DefaultServices;
 import dev.stele.client.internal.replica.Informers;
@@ -223,6 +228,21 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public ElectorBuilder elector(String lease) {
     return streaming.get().controllers.elector(lease);
+  }
+
+  @Override
+  public CompletableFuture<Optional<LeaderInfo>> leader(String lease) {
+    return Leaders.read(this, lease);
+  }
+
+  @Override
+  public LeaderWatch watchLeader(String lease, Consumer<? super Optional<LeaderInfo>> listener) {
+    return Leaders.watch(this, lease, listener);
+  }
+
+  @Override
+  public FencedLock lock(String name, Duration ttl) {
+    return streaming.get().locks.lock(name, ttl);
   }
 
   @Override
@@ -472,6 +492,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
     private final Replicas replicas;
     private final Informers informers;
     private final DefaultLeases leases;
+    private final Locks locks;
     private final Members members;
     private final Services services;
     private final Controllers controllers;
@@ -515,6 +536,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               new Endpoints(settings.endpoints(), nodes, renewals, leaseScheduler),
               leaseScheduler,
               callbackScheduler);
+      this.locks = new Locks(leases, client.facts, callbackScheduler);
       this.members = new DefaultMembers(rpcClient, leases, watches, callbackScheduler);
       this.services = new DefaultServices(client.facts, watches);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);

@@ -4,6 +4,7 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.Claims;
 import dev.stele.client.Fact;
 import dev.stele.client.Facts;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.Leases;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
@@ -265,6 +266,7 @@ public final class Controllers implements AutoCloseable {
     private final Controllers controllers;
     private final String lease;
     private Duration ttl = DEFAULT_TTL;
+    private byte[] metadata = new byte[0];
 
     DefaultElectorBuilder(Controllers controllers, String lease) {
       this.controllers = controllers;
@@ -278,18 +280,23 @@ public final class Controllers implements AutoCloseable {
     }
 
     @Override
+    public ElectorBuilder address(String address) {
+      metadata = Leaders.metadata(address);
+      return this;
+    }
+
+    @Override
     public Elector start(Leader leader) {
       Objects.requireNonNull(leader, "leader");
       StoreClient client = controllers.client;
       WorkThreads threads = controllers.threads("elector-" + lease, null);
       Campaign campaign =
-          controllers
-              .election(ttl, threads)
-              .campaign(
-                  "elector " + lease,
-                  lease,
-                  client.facts(),
-                  new DefaultElector.LeaderOffice(leader, threads));
+          new Campaign(
+              controllers.election(ttl, threads),
+              client.facts(),
+              new Campaign.Seat(
+                  "elector " + lease, lease, LeaseOptions.ttl(ttl).metadata(metadata)),
+              new DefaultElector.LeaderOffice(leader, threads));
       campaign.begin();
       return controllers.closer.add(new DefaultElector(campaign, threads, controllers.closer));
     }

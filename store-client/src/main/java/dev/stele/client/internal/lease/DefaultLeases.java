@@ -70,12 +70,17 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   @Override
-  @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
   public CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options) {
+    return acquire(name, options, 0);
+  }
+
+  /** Acquires a lease for a caller whose place in the queue dates from {@code waitedNanos} ago. */
+  @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
+  CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options, long waitedNanos) {
     if (!renewer.hasRoom()) {
       return noRoom();
     }
-    WaitingAcquire call = call(name, options, new Connected());
+    WaitingAcquire call = call(name, options, waitedNanos, new Connected());
     LeaseAcquisition acquisition =
         new LeaseAcquisition(this, calls, scheduler, calls::release).fromQueue(call);
     call.next();
@@ -150,10 +155,11 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the call reports, this only forgets it
-  private WaitingAcquire call(String name, LeaseOptions options, BooleanSupplier renewable) {
+  private WaitingAcquire call(
+      String name, LeaseOptions options, long waitedNanos, BooleanSupplier renewable) {
     WaitingAcquire call =
         new WaitingAcquire(
-            calls,
+            new LeaseRpc(rpcClient, waitedNanos),
             requestScheduler,
             () -> closed,
             renewable,
@@ -184,7 +190,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   @Override
   @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
   public CompletableFuture<LeaseGrant> grant(String name, LeaseOptions options) {
-    WaitingAcquire call = call(name, options, () -> true);
+    WaitingAcquire call = call(name, options, 0, () -> true);
     call.next();
     return rpcClient
         .grants()
@@ -225,6 +231,10 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   /** Loses the leases of {@code epoch}: the store ended them when it was restored. Any thread. */
   public void forgetEpoch(EpochTracker.Known epoch) {
     renewer.execute(() -> renewer.loseEpoch(epoch, "forgetEpoch was called"));
+  }
+
+  boolean isClosed() {
+    return closed;
   }
 
   /** Refuses further acquisitions. */

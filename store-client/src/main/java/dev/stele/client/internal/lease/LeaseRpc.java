@@ -35,9 +35,16 @@ import java.util.function.LongSupplier;
 /** Makes the requests for leases. */
 final class LeaseRpc {
   private final RpcClient rpcClient;
+  private final long waitedNanos;
+
+  /** The store queues acquisitions as if they had begun {@code waitedNanos} earlier. */
+  LeaseRpc(RpcClient rpcClient, long waitedNanos) {
+    this.rpcClient = rpcClient;
+    this.waitedNanos = waitedNanos;
+  }
 
   LeaseRpc(RpcClient rpcClient) {
-    this.rpcClient = rpcClient;
+    this(rpcClient, 0);
   }
 
   PendingReleases releases() {
@@ -79,7 +86,7 @@ final class LeaseRpc {
               long leftNanos = Math.max(0, untilNanos.getAsLong() - now);
               return request(header, name, holder, options)
                   .setWaitMillis(TimeUnit.NANOSECONDS.toMillis(leftNanos))
-                  .setWaitedMillis(TimeUnit.NANOSECONDS.toMillis(now - beganNanos))
+                  .setWaitedMillis(TimeUnit.NANOSECONDS.toMillis(now - beganNanos + waitedNanos))
                   .build();
             },
             sent),

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.lease;
+
+import dev.stele.client.Facts;
+import dev.stele.client.FencedLock;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseLoss;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.LeaseStatus;
+import dev.stele.client.error.FencedException;
+import dev.stele.client.error.LockLostException;
+import dev.stele.client.error.WrongEpochException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.call.PendingReleases;
+import dev.stele.client.internal.concurrent.BoundedWait;
+import dev.stele.client.internal.lease.Locks.Ownership;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+
+/** A view of one lock, whose state is in {@link Locks}. Immutable. */
+final class DefaultFencedLock implements FencedLock {
+  private static final Duration MIN_TTL = Duration.ofMillis(500);
+  private static final Duration MAX_TTL = Duration.ofHours(24);
+
+  private final Locks locks;
+  private final String name;
+  private final String leaseName;
+  private final LeaseOptions options;
+
+  DefaultFencedLock(Locks locks, String name, Duration ttl) {
+    if (Objects.requireNonNull(ttl, "ttl").compareTo(MIN_TTL) < 0 || ttl.compareTo(MAX_TTL) > 0) {
+      throw new IllegalArgumentException("ttl must be between 500 ms and 24 h, but is " + ttl);
+    }
+    this.locks = locks;
+    this.name = name;
+    this.leaseName = LockNames.leaseName(name);
+    this.options = LeaseOptions.ttl(ttl);
+  }
+
+  @Override
+  public String name() {
+    return name;
+  }
+
+  @Override
+  public void lock() {
+    acquireUninterruptibly(LockWait.FOREVER);
+  }
+
+  @Override
+  public void lockInterruptibly() throws InterruptedException {
+    acquire(LockWait.FOREVER, true);
+  }
+
+  @Override
+  public boolean tryLock() {
+    return acquireUninterruptibly(0);
+  }
+
+  @Override
+  public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+    return acquire(Objects.requireNonNull(unit, "unit").toNanos(time), true);
+  }
+
+  private boolean acquireUninterruptibly(long waitNanos) {
+    try {
+      return acquire(waitNanos, false);
+    } catch (InterruptedException e) {
+      throw new AssertionError("an uninterruptible wait was interrupted", e);
+    }
+  }
+
+  private boolean acquire(long waitNanos, boolean interruptible) throws InterruptedException {
+    if (interruptible && Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    Ownership own = locks.owned(leaseName);
+    if (own == null) {
+      return new LockWait(locks, leaseName, options, waitNanos, interruptible).acquire();
+    }
+    // A new lease would hide the gap from the outer critical section.
+    checkNotLost(own.lease, own.lease.status());
+    own.count = Math.incrementExact(own.count);
+    return true;
+  }
+
+  @Override
+  public void unlock() {
+    Ownership own = own();
+    LeaseStatus status = own.lease.status();
+    if (--own.count == 0) {
+      locks.leave(leaseName);
+      if (status.loss().isEmpty()) {
+        awaitRelease(own.lease);
+      } else if (status.loss().get() == LeaseLoss.EXPIRED) {
+        // The store may still have it. The token protects a successor.
+        CompletableFuture<?> unused = locks.release(own.lease);
+      }
+    }
+    checkNotLost(own.lease, status);
+  }
+
+  /** Waits, so that the lock is free when unlock returns, and so that a revocation is reported. */
+  private void awaitRelease(LeaseHandle lease) {
+    CompletableFuture<Optional<Throwable>> failure =
+        locks.release(lease).handle((change, thrown) -> Optional.ofNullable(thrown));
+    try (BoundedWait wait = new BoundedWait(PendingReleases.WAIT.toNanos())) {
+      while (!failure.isDone() && wait.leftNanos() > 0) {
+        wait.step(failure, Long.MAX_VALUE);
+      }
+    }
+    Throwable cause = failure.getNow(Optional.empty()).map(ApplicationCode::unwrap).orElse(null);
+    if (cause instanceof FencedException || cause instanceof WrongEpochException) {
+      throw lost(lease, LeaseLoss.FENCED, String.valueOf(cause.getMessage()));
+    }
+  }
+
+  @Override
+  public Hold hold() throws InterruptedException {
+    lockInterruptibly();
+    return new DefaultHold(own());
+  }
+
+  @Override
+  public long token() {
+    LeaseHandle lease = lease();
+    checkNotLost(lease, lease.status());
+    return lease.token();
+  }
+
+  @Override
+  public Facts facts() {
+    return locks.facts.guardedBy(lease());
+  }
+
+  @Override
+  public LeaseHandle lease() {
+    return own().lease;
+  }
+
+  @Override
+  public boolean isHeldByCurrentThread() {
+    Ownership own = locks.owned(leaseName);
+    return own != null && !own.isLost();
+  }
+
+  @Override
+  public int holdCount() {
+    Ownership own = locks.owned(leaseName);
+    return own == null ? 0 : own.count;
+  }
+
+  @Override
+  public Condition newCondition() {
+    throw new UnsupportedOperationException("a FencedLock has no conditions: watch a fact instead");
+  }
+
+  private Ownership own() {
+    Ownership own = locks.owned(leaseName);
+    if (own == null) {
+      throw new IllegalMonitorStateException("this thread does not hold the " + this);
+    }
+    return own;
+  }
+
+  private void checkNotLost(LeaseHandle lease, LeaseStatus status) {
+    if (status.loss().isPresent()) {
+      throw lost(lease, status.loss().get(), status.detail());
+    }
+  }
+
+  private LockLostException lost(LeaseHandle lease, LeaseLoss loss, String detail) {
+    String why = detail.isEmpty() ? loss.name() : loss + ": " + detail;
+    return new LockLostException(
+        "the " + this + " with token " + lease.token() + " is lost: " + why);
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof DefaultFencedLock that
+        && locks.equals(that.locks)
+        && name.equals(that.name);
+  }
+
+  @Override
+  public int hashCode() {
+    return name.hashCode();
+  }
+
+  @Override
+  public String toString() {
+    return "lock " + leaseName;
+  }
+
+  private final class DefaultHold implements Hold {
+    private final Ownership ownership;
+    private volatile boolean closed;
+
+    DefaultHold(Ownership ownership) {
+      this.ownership = ownership;
+    }
+
+    @Override
+    public Facts facts() {
+      return locks.facts.guardedBy(ownership.lease);
+    }
+
+    @Override
+    public LeaseHandle lease() {
+      return ownership.lease;
+    }
+
+    @Override
+    public void close() {
+      if (closed) {
+        return;
+      }
+      if (!ownership.equals(own())) {
+        throw new IllegalMonitorStateException(
+            "this thread holds the lock " + leaseName + ", but not with token " + this.token());
+      }
+      closed = true;
+      unlock();
+    }
+  }
+}

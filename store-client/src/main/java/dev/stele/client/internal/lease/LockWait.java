@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.lease;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.LeaseState;
+import dev.stele.client.error.LeaseHeldException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.error.TlsException;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.concurrent.CallbackBatch;
+import dev.stele.client.internal.transport.Backoff;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One thread's wait for a lock. It queues in this client first, and then at the store, which places
+ * it by the start of the whole wait. It never blocks in a monitor, which would pin a virtual
+ * thread.
+ */
+final class LockWait {
+  /** Over a century, and still safe to add to. */
+  static final long FOREVER = Long.MAX_VALUE / 2;
+
+  /** The time for the store's response once the wait is over. */
+  private static final long GRACE_NANOS = MILLISECONDS.toNanos(400);
+
+  /** Even the shortest wait may need a connection and a commit. */
+  private static final long MIN_LIMIT_NANOS = MILLISECONDS.toNanos(1_000);
+
+  /** An acquisition reports an outage only when it ends, so this bounds the time until the log. */
+  private static final long SLICE_NANOS = Duration.ofSeconds(30).toNanos();
+
+  /** The store rejects a request that has waited for more than a year. */
+  private static final long MAX_WAITED_NANOS = Duration.ofDays(364).toNanos();
+
+  private static final Set<Reason> BUSY =
+      Set.of(Reason.OVERLOADED, Reason.OVER_BUDGET, Reason.WINDOW_FULL);
+
+  private final Locks locks;
+  private final String name;
+  private final LeaseOptions options;
+  private final long waitNanos;
+  private final long limitNanos;
+  private final boolean interruptible;
+  private final long beganNanos = System.nanoTime();
+
+  /** A wait that is not interruptible lasts either {@link #FOREVER} or for one request. */
+  LockWait(Locks locks, String name, LeaseOptions options, long waitNanos, boolean interruptible) {
+    this.locks = locks;
+    this.name = name;
+    this.options = options;
+    this.waitNanos = Math.max(0, Math.min(waitNanos, FOREVER));
+    this.limitNanos = Math.max(this.waitNanos + GRACE_NANOS, MIN_LIMIT_NANOS);
+    this.interruptible = interruptible;
+  }
+
+  static String step(String lease) {
+    return "acquire the lock " + lease;
+  }
+
+  /** Makes this thread the owner. Returns false if another holds the lock when the wait is over. */
+  boolean acquire() throws InterruptedException {
+    CallbackBatch.beforeWaiting();
+    Locks.InUse lock = locks.enter(name);
+    LeaseHandle lease = null;
+    boolean turn = false;
+    try {
+      turn = awaitTurn(lock);
+      // Without a turn, it still asks the store: the thread ahead may be waiting out an outage.
+      lease = request(lock);
+      return lease != null;
+    } finally {
+      if (lease == null) {
+        locks.leave(name);
+      } else {
+        lock.own(lease);
+      }
+      if (turn) {
+        lock.turn.release();
+      }
+    }
+  }
+
+  private boolean awaitTurn(Locks.InUse lock) throws InterruptedException {
+    if (waitNanos == 0) {
+      return false;
+    }
+    if (interruptible) {
+      return lock.turn.tryAcquire(waitNanos, NANOSECONDS);
+    }
+    lock.turn.acquireUninterruptibly();
+    return true;
+  }
+
+  private @Nullable LeaseHandle request(Locks.InUse lock) throws InterruptedException {
+    for (int attempts = 0; !(isOver() && lock.isHeld()); attempts++) {
+      try {
+        LeaseHandle lease = attempt();
+        locks.steps.succeeded(step(name));
+        return lease;
+      } catch (LeaseHeldException held) {
+        locks.steps.succeeded(step(name));
+        if (isOver()) {
+          return null;
+        }
+      } catch (SteleException failure) {
+        backOff(failure, attempts);
+      }
+    }
+    return null;
+  }
+
+  private LeaseHandle attempt() throws InterruptedException {
+    long waited = elapsedNanos();
+    Duration slice = Duration.ofNanos(Math.max(0, Math.min(waitNanos - waited, SLICE_NANOS)));
+    LeaseHandle lease =
+        await(
+            locks.leases.acquire(
+                name, options.waitingUpTo(slice), Math.min(waited, MAX_WAITED_NANOS)));
+    if (lease.state() == LeaseState.LOST) {
+      lease.close();
+      throw unavailable("its lease ended before the grant arrived", null);
+    }
+    return lease;
+  }
+
+  private LeaseHandle await(CompletableFuture<LeaseHandle> request) throws InterruptedException {
+    try {
+      return interruptible ? request.get(limitNanos - elapsedNanos(), NANOSECONDS) : request.join();
+    } catch (ExecutionException | CompletionException e) {
+      throw e.getCause() instanceof RuntimeException cause
+          ? cause
+          : new CompletionException(e.getCause());
+    } catch (InterruptedException e) {
+      giveUp(request);
+      throw e;
+    } catch (TimeoutException e) {
+      giveUp(request);
+      throw unavailable(
+          "the store did not respond within " + NANOSECONDS.toMillis(limitNanos) + " ms", e);
+    }
+  }
+
+  private static void giveUp(CompletableFuture<LeaseHandle> request) {
+    if (!request.cancel(true)) {
+      CompletableFuture<?> unused = request.thenAccept(LeaseHandle::close);
+    }
+  }
+
+  /** Pauses before the next attempt, or throws if there must be none. */
+  private void backOff(SteleException failure, int attempts) throws InterruptedException {
+    if (locks.leases.isClosed()) {
+      throw unavailable("the client is closed", failure);
+    }
+    boolean busy = BUSY.contains(failure.reason());
+    boolean outage = failure instanceof UnavailableException || failure.mayHaveHappened();
+    // A wait that has started survives a certificate rotation.
+    if (!(busy || outage) || (failure instanceof TlsException && attempts == 0)) {
+      throw failure;
+    }
+    long leftNanos = (busy ? limitNanos - GRACE_NANOS : waitNanos) - elapsedNanos();
+    if (leftNanos <= 0) {
+      // Whatever became of the request, this thread does not hold the lock.
+      throw failure.mayHaveHappened() ? unavailable(failure.getMessage(), failure) : failure;
+    }
+    locks.steps.failed(step(name), failure);
+    double random = ThreadLocalRandom.current().nextDouble();
+    long pauseNanos = Math.min(leftNanos, Backoff.delayNanos(attempts, random));
+    if (interruptible) {
+      NANOSECONDS.sleep(pauseNanos);
+    } else {
+      new CompletableFuture<>().completeOnTimeout(true, pauseNanos, NANOSECONDS).join();
+    }
+  }
+
+  private UnavailableException unavailable(String why, @Nullable Throwable cause) {
+    return new UnavailableException(
+        Reason.NO_QUORUM, "cannot " + step(name) + ": " + why, null, cause);
+  }
+
+  private boolean isOver() {
+    return elapsedNanos() >= waitNanos;
+  }
+
+  private long elapsedNanos() {
+    return System.nanoTime() - beganNanos;
+  }
+}

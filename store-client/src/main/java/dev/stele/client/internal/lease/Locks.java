@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.lease;
+
+import dev.stele.client.Facts;
+import dev.stele.client.FencedLock;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseState;
+import dev.stele.client.error.LimitExceededException;
+import dev.stele.client.error.RefusedException;
+import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.concurrent.Scheduler;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/** The locks that a client's threads hold or wait for. Other locks have no state. Thread-safe. */
+public final class Locks {
+  final DefaultLeases leases;
+  final Facts facts;
+  final BackgroundSteps steps;
+  private final Map<String, InUse> inUse = new ConcurrentHashMap<>();
+
+  /** One thread's lease, and how often it has locked it. Only that thread uses the count. */
+  static final class Ownership {
+    final LeaseHandle lease;
+    int count = 1;
+
+    Ownership(LeaseHandle lease) {
+      this.lease = lease;
+    }
+
+    boolean isLost() {
+      return lease.state() == LeaseState.LOST;
+    }
+  }
+
+  /** The threads that use one lock. */
+  static final class InUse {
+    /** Admits the longest waiter to the store's queue, so that many waiters cost one request. */
+    final Semaphore turn = new Semaphore(1, true);
+
+    /**
+     * The holder, and the threads that have lost the lock but not unlocked it. Its updates also
+     * make one holder's writes to memory visible to the next.
+     */
+    private final Map<Thread, Ownership> owners = new HashMap<>();
+
+    private int users;
+
+    synchronized void own(LeaseHandle lease) {
+      owners.put(Thread.currentThread(), new Ownership(lease));
+    }
+
+    private synchronized @Nullable Ownership owned() {
+      return owners.get(Thread.currentThread());
+    }
+
+    private synchronized void disown() {
+      owners.remove(Thread.currentThread());
+    }
+
+    synchronized boolean isHeld() {
+      return owners.values().stream().anyMatch(owner -> !owner.isLost());
+    }
+  }
+
+  /** The locks of one client. */
+  public Locks(DefaultLeases leases, Facts facts, Scheduler time) {
+    this.leases = leases;
+    this.facts = facts;
+    this.steps = new BackgroundSteps("the client", time);
+  }
+
+  /** See {@link dev.stele.client.StoreClient#lock(String, Duration)}. */
+  public FencedLock lock(String name, Duration ttl) {
+    return new DefaultFencedLock(this, name, ttl);
+  }
+
+  /** Counts this thread as a user of the lock, until it calls {@link #leave}. */
+  InUse enter(String lease) {
+    return inUse.compute(
+        lease,
+        (key, known) -> {
+          InUse lock = known == null ? new InUse() : known;
+          lock.users++;
+          return lock;
+        });
+  }
+
+  void leave(String lease) {
+    inUse.computeIfPresent(
+        lease,
+        (key, lock) -> {
+          lock.disown();
+          if (--lock.users > 0) {
+            return lock;
+          }
+          steps.forget(LockWait.step(lease));
+          return null;
+        });
+  }
+
+  /** Null unless this thread has locked the lock. */
+  @Nullable Ownership owned(String lease) {
+    InUse lock = inUse.get(lease);
+    return lock == null ? null : lock.owned();
+  }
+
+  /**
+   * Releases a lease, and retries until the store decides: after an outage it would otherwise last
+   * another TTL. Returns the first attempt, because a retry cannot tell a loss from its own
+   * success.
+   */
+  CompletableFuture<?> release(LeaseHandle lease) {
+    CompletableFuture<?> answer = lease.release();
+    AtomicBoolean first = new AtomicBoolean(true);
+    CompletableFuture<?> unused =
+        steps.retry(
+            "release the lock " + lease.name(),
+            () -> first.getAndSet(false) ? lease.release() : leases.release(lease.ref()),
+            failure ->
+                leases.isClosed()
+                    || (failure instanceof RefusedException
+                        && !(failure instanceof LimitExceededException)));
+    return answer;
+  }
+}
