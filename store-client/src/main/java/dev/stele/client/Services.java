@@ -11,7 +11,11 @@ import java.util.concurrent.CompletableFuture;
  * <p><b>gRPC clients</b> do not need this interface. With this library on the class path, a gRPC
  * channel for the target {@code stele:///host:port,host:port/service} (the store's endpoints, then
  * the service) follows the endpoints of the service automatically. Channels in one process with the
- * same list of store endpoints share one client.
+ * same store endpoints and credentials share one client.
+ *
+ * <p>A target can have query parameters: {@code healthy=true} selects the {@linkplain
+ * #resolveHealthy healthy} endpoints, and {@code ca}, {@code cert}, {@code key} and {@code
+ * token-file} name the files that secure the connection to the store.
  *
  * <ul>
  *   <li>While the service has no endpoint, calls fail as UNAVAILABLE; calls with {@code
@@ -33,4 +37,21 @@ public interface Services {
    * remain in effect.
    */
   ServiceWatch watch(String service, ServiceListener listener);
+
+  /**
+   * Like {@link #resolve}, without the endpoints of members whose health is not HEALTHY. An
+   * endpoint that belongs to no member counts as healthy. Reads all members, and needs the
+   * permission to.
+   */
+  default CompletableFuture<Map<String, Endpoint>> resolveHealthy(String service) {
+    throw new UnsupportedOperationException("this implementation does not support resolveHealthy");
+  }
+
+  /**
+   * Like {@link #watch}, for the {@linkplain #resolveHealthy healthy} endpoints. Endpoints and
+   * members are watched separately, and the listener receives the later of the two revisions.
+   */
+  default ServiceWatch watchHealthy(String service, ServiceListener listener) {
+    throw new UnsupportedOperationException("this implementation does not support watchHealthy");
+  }
 }

@@ -9,18 +9,23 @@ import dev.stele.client.ServiceListener;
 import dev.stele.client.ServiceWatch;
 import dev.stele.client.Services;
 import dev.stele.client.Watch;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.facts.PrefixCache;
 import dev.stele.client.internal.facts.PrefixCache.Listener;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.Endpoint;
+import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
+import dev.stele.client.kind.Member;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -38,10 +43,8 @@ public final class DefaultServices implements Services {
 
   @Override
   public CompletableFuture<Map<String, Endpoint>> resolve(String service) {
-    List<Fact<Endpoint>> found = new ArrayList<>();
-    return facts
-        .forEach(Kinds.ENDPOINT, service + "/", ListOptions.defaults(), found::add)
-        .thenApply(walked -> instances(service, found));
+    return list(Kinds.ENDPOINT, Names.text("the service", service) + "/")
+        .thenApply(found -> instances(service, found));
   }
 
   @Override
@@ -50,6 +53,29 @@ public final class DefaultServices implements Services {
         PrefixCache.follow(
             watches, Kinds.ENDPOINT, service + "/", new ChangeFilter(service, listener));
     return watch::close;
+  }
+
+  @Override
+  public CompletableFuture<Map<String, Endpoint>> resolveHealthy(String service) {
+    return list(Kinds.ENDPOINT, Names.text("the service", service) + "/")
+        .thenCompose(found -> list(Kinds.MEMBER, "").thenApply(members -> healthy(found, members)))
+        .thenApply(found -> instances(service, found));
+  }
+
+  @Override
+  public ServiceWatch watchHealthy(String service, ServiceListener listener) {
+    return HealthyEndpoints.follow(watches, service + "/", new ChangeFilter(service, listener));
+  }
+
+  private <T> CompletableFuture<List<Fact<T>>> list(FactKind<T> kind, String prefix) {
+    List<Fact<T>> found = new ArrayList<>();
+    return facts.forEach(kind, prefix, ListOptions.defaults(), found::add).thenApply(all -> found);
+  }
+
+  private static List<Fact<Endpoint>> healthy(
+      List<Fact<Endpoint>> all, List<Fact<Member>> members) {
+    Set<String> leases = HealthyEndpoints.healthyLeases(members);
+    return all.stream().filter(endpoint -> HealthyEndpoints.isHealthy(endpoint, leases)).toList();
   }
 
   /** Returns the endpoints by the name of the instance, in key order. */
@@ -73,8 +99,8 @@ public final class DefaultServices implements Services {
     private @Nullable Map<String, Endpoint> last;
 
     ChangeFilter(String service, ServiceListener listener) {
-      this.service = service;
-      this.listener = listener;
+      this.service = Names.name("the service", service);
+      this.listener = Objects.requireNonNull(listener, "listener");
     }
 
     @Override

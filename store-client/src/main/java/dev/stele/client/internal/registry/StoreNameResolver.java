@@ -58,7 +58,7 @@ final class StoreNameResolver extends NameResolver {
   private static final Log LOG = Log.of(StoreNameResolver.class);
 
   private final SharedClients stores;
-  private final String endpoints;
+  private final StoreTarget target;
   private final String service;
   private final SynchronizationContext context;
   private final ScheduledExecutorService timer;
@@ -76,14 +76,10 @@ final class StoreNameResolver extends NameResolver {
   private boolean shutdown;
 
   StoreNameResolver(
-      SharedClients stores,
-      String endpoints,
-      String service,
-      Args args,
-      ResolvedHosts.Names names) {
+      SharedClients stores, StoreTarget target, Args args, ResolvedHosts.Names names) {
     this.stores = stores;
-    this.endpoints = endpoints;
-    this.service = service;
+    this.target = target;
+    this.service = target.service();
     this.context = args.getSynchronizationContext();
     this.timer = args.getScheduledExecutorService();
     Executor offload = args.getOffloadExecutor();
@@ -100,9 +96,11 @@ final class StoreNameResolver extends NameResolver {
   public void start(Listener2 to) {
     listener = to;
     try {
-      store = stores.take(endpoints);
+      store = stores.take(target.store());
     } catch (IllegalArgumentException wrong) {
       to.onError(Status.INVALID_ARGUMENT.withDescription(wrong.getMessage()).withCause(wrong));
+      // A credential file may not have been written yet.
+      again = context.schedule(() -> start(to), AGAIN_SECONDS, TimeUnit.SECONDS, timer);
       return;
     }
     begin();
@@ -111,7 +109,10 @@ final class StoreNameResolver extends NameResolver {
   private void begin() {
     StoreClient from = store;
     if (from != null && !shutdown) {
-      watch = from.services().watch(service, new Follower());
+      watch =
+          target.healthy()
+              ? from.services().watchHealthy(service, new Follower())
+              : from.services().watch(service, new Follower());
     }
   }
 
@@ -150,7 +151,8 @@ final class StoreNameResolver extends NameResolver {
       lookUp();
       return;
     }
-    String why = instances.isEmpty() ? "it has no endpoints" : "none of its endpoints is usable";
+    String none = target.healthy() ? "it has no healthy endpoints" : "it has no endpoints";
+    String why = instances.isEmpty() ? none : "none of its endpoints is usable";
     announce(hosts.groups(), why);
     if (hosts.unknown() && (pollAgain == null || !pollAgain.isPending())) {
       pollAgain = context.schedule(this::lookUp, REFRESH_SECONDS, TimeUnit.SECONDS, timer);
@@ -171,7 +173,7 @@ final class StoreNameResolver extends NameResolver {
     }
     if (store != null) {
       store = null;
-      stores.giveBack(endpoints);
+      stores.giveBack(target.store());
     }
   }
 
@@ -184,7 +186,7 @@ final class StoreNameResolver extends NameResolver {
     if (groups.isEmpty()) {
       to.onError(
           Status.UNAVAILABLE.withDescription(
-              "service " + service + " at " + endpoints + ": " + whyNone));
+              "service " + service + " at " + target.store().endpoints() + ": " + whyNone));
     } else {
       to.onAddresses(groups, Attributes.EMPTY);
     }

@@ -28,10 +28,11 @@ public final class StoreNameResolverProvider extends NameResolverProvider {
 
   /** For gRPC, which calls it by reflection. */
   public StoreNameResolverProvider() {
-    this(StoreClient::connect, HostResolver.SYSTEM::addresses);
+    this(StoreTarget.Store::connect, HostResolver.SYSTEM::addresses);
   }
 
-  StoreNameResolverProvider(Function<String, StoreClient> connect, ResolvedHosts.Names names) {
+  StoreNameResolverProvider(
+      Function<StoreTarget.Store, StoreClient> connect, ResolvedHosts.Names names) {
     this.names = names;
     this.stores = new SharedClients(connect);
   }
@@ -59,22 +60,13 @@ public final class StoreNameResolverProvider extends NameResolverProvider {
   /**
    * Returns a resolver for this target; null if its scheme is another one.
    *
-   * @throws IllegalArgumentException if it names no endpoints or no service
+   * @throws IllegalArgumentException if it is malformed
    */
   @Override
   public @Nullable NameResolver newNameResolver(URI target, NameResolver.Args args) {
     if (!SCHEME.equals(target.getScheme())) {
       return null;
     }
-    String authority = target.getAuthority();
-    String path = target.getPath();
-    String rest = (authority == null ? "" : "/" + authority) + (path == null ? "" : path);
-    int split = rest.indexOf('/', 1);
-    if (split < 2 || split + 1 == rest.length()) {
-      throw new IllegalArgumentException(
-          "target must be stele:///host:port,host:port/service, but is '" + target + "'");
-    }
-    return new StoreNameResolver(
-        stores, rest.substring(1, split), rest.substring(split + 1), args, names);
+    return new StoreNameResolver(stores, StoreTarget.parse(target), args, names);
   }
 }
