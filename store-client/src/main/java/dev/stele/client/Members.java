@@ -12,16 +12,33 @@ import java.util.function.Predicate;
  * registration alive with a lease, and reports its health.
  *
  * <pre>{@code
- * MemberHandle self = members.register(Registration.of("rack1/node7", "10.0.1.7:8080")).join();
- * self.report(Member.Health.DEGRADED).join();
+ * KeptMember self = members.keepRegistered(Registration.of("rack1/node7", "10.0.1.7:8080"));
+ * self.report(Member.Health.DEGRADED);
  * }</pre>
  *
  * <p>Thread-safe; no method blocks. {@link Facts} describes failures, retries and threads.
  */
 public interface Members {
   /**
-   * Registers a member and renews its lease. Each registration is a new incarnation of the member;
-   * the previous incarnation is cleaned up in the same revision. Fails with
+   * Keeps a member registered until it is closed. Returns immediately, even while the store is
+   * down. Whenever the lease is lost, as in an outage or a restore, the client registers a new
+   * incarnation.
+   *
+   * <p>The first registration replaces any other of this name, so a restarted process does not wait
+   * for a TTL. A process that has been replaced reports that as a {@linkplain KeptMember#problems
+   * problem}, and registers again when the other's registration ends.
+   *
+   * @throws IllegalArgumentException if the registration is invalid, or its incarnation is not 0
+   */
+  default KeptMember keepRegistered(Registration registration) {
+    throw new UnsupportedOperationException("this implementation does not support keepRegistered");
+  }
+
+  /**
+   * Registers a member once and renews its lease. If the lease is lost, the client logs a warning
+   * and does not register again; {@link #keepRegistered} does. Each registration is a new
+   * incarnation of the member; the previous incarnation is cleaned up in the same revision. Fails
+   * with
    *
    * <ul>
    *   <li>{@link dev.stele.client.error.FencedException} if the incarnation is lower than the last

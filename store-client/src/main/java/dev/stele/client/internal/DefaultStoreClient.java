@@ -12,9 +12,11 @@ import dev.stele.client.ConnectionStatus;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.FencedLock;
+import dev.stele.client.KeptMember;
 import dev.stele.client.Leases;
 import dev.stele.client.Members;
 import dev.stele.client.NodeChange;
+import dev.stele.client.Registration;
 import dev.stele.client.Selector;
 import dev.stele.client.Services;
 import dev.stele.client.StateComparison;
@@ -90,6 +92,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** The client. It wires up its components and sends administrative requests itself. */
 public final class DefaultStoreClient implements StoreClient, Cluster {
@@ -109,6 +112,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   private final boolean releaseOnClose;
   private final Facts facts;
   private final Part<Streaming> streaming;
+  private final RestoredClients restored;
 
   DefaultStoreClient(ClientSettings settings, ChannelFactory channels, Scheduler scheduler) {
     this(
@@ -119,7 +123,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
         scheduler,
         scheduler,
         List.of(),
-        Duration.ZERO,
+        new PendingReleases(Duration.ZERO),
         false);
   }
 
@@ -130,7 +134,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
    * @param renewals for leases, on a thread that neither callers nor watches can block
    * @param leaseScheduler the same clock, with a thread that no caller can block
    * @param transports closes the resources that the connections share
-   * @param releaseWait how long closing waits for releases
+   * @param releases the releases that closing waits for
    * @param releaseOnClose whether closing releases the leases of open handles
    */
   private DefaultStoreClient(
@@ -141,14 +145,13 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       Scheduler scheduler,
       Scheduler leaseScheduler,
       List<Runnable> transports,
-      Duration releaseWait,
+      PendingReleases releases,
       boolean releaseOnClose) {
     this.releaseOnClose = releaseOnClose;
     this.transports = transports;
     DiscoveredNodes nodes = new DiscoveredNodes(settings.discovery());
     Endpoints endpoints = new Endpoints(settings.endpoints(), nodes, channels, scheduler);
-    this.rpcClient =
-        new RpcClient(settings, endpoints, scheduler, new PendingReleases(releaseWait));
+    this.rpcClient = new RpcClient(settings, endpoints, scheduler, releases);
     NodeDiscovery.start(rpcClient, nodes);
     this.facts = new DefaultFacts(rpcClient);
     this.streaming =
@@ -156,6 +159,23 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
             () ->
                 new Streaming(this, settings, nodes, streams, renewals, scheduler, leaseScheduler),
             Streaming::close);
+    Supplier<DefaultStoreClient> onSameThreads =
+        () ->
+            new DefaultStoreClient(
+                settings,
+                channels,
+                streams,
+                renewals,
+                scheduler,
+                leaseScheduler,
+                List.of(),
+                releases,
+                false);
+    this.restored = new RestoredClients(rpcClient.epochs(), onSameThreads);
+  }
+
+  EpochTracker epochs() {
+    return rpcClient.epochs();
   }
 
   /** Makes a client. It connects at its first request. */
@@ -180,7 +200,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
         new SystemScheduler(SystemScheduler.THREAD),
         new SystemScheduler(SystemScheduler.LEASE_THREAD),
         List.of(calls::close, streams::close, renewals::close),
-        PendingReleases.WAIT,
+        new PendingReleases(PendingReleases.WAIT),
         releaseOnClose);
   }
 
@@ -462,6 +482,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public void close() {
     streaming.ifMade(this::giveUpLeases);
+    restored.close();
     streaming.close();
     rpcClient.close();
     streaming.ifMade(parts -> parts.leases.closeWaiting());
@@ -537,7 +558,6 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               leaseScheduler,
               callbackScheduler);
       this.locks = new Locks(leases, client.facts, callbackScheduler);
-      this.members = new DefaultMembers(rpcClient, leases, watches, callbackScheduler);
       this.services = new DefaultServices(client.facts, watches);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);
       this.controllers =
@@ -547,6 +567,9 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               scheduler,
               rpcClient.releases(),
               settings.observationRegistry());
+      Function<Registration, KeptMember> keeper =
+          it -> controllers.keepRegistered(it, client.restored::get);
+      this.members = new DefaultMembers(rpcClient, leases, watches, callbackScheduler, keeper);
       this.rollouts = new DefaultRollouts(client, scheduler);
     }
 

@@ -88,6 +88,7 @@ final class Campaign implements Component.Activity {
   private final LeaseOptions options;
   private final long graceNanos;
   private final Office office;
+  private final Tenure tenure;
   private final CompletableFuture<@Nullable Void> stopped = new ClientFuture<>();
   private ElectorState state = ElectorState.PAUSING;
   private @Nullable String trouble;
@@ -131,6 +132,12 @@ final class Campaign implements Component.Activity {
   record Seat(String owner, String name, LeaseOptions options) {}
 
   Campaign(Election election, Facts facts, Seat seat, Office office) {
+    this(election, facts, seat, office, null);
+  }
+
+  /** A campaign that gets its leases from {@code tenure}; if null, by plain acquisitions. */
+  Campaign(Election election, Facts facts, Seat seat, Office office, @Nullable Tenure tenure) {
+    this.tenure = tenure == null ? new LeaseTenure() : tenure;
     this.leases = election.leases();
     this.facts = facts;
     this.time = election.time();
@@ -234,7 +241,7 @@ final class Campaign implements Component.Activity {
       asked = acquisition;
       queued = asked != null && now - askedNanos >= QUEUED_NANOS;
     }
-    if (queued) {
+    if (queued && tenure.isQueued()) {
       steps.succeeded(ACQUIRE);
     }
     if (resumes) {
@@ -277,7 +284,7 @@ final class Campaign implements Component.Activity {
 
   private CompletableFuture<LeaseHandle> acquire() {
     try {
-      return leases.acquire(name, options);
+      return tenure.acquire();
     } catch (RuntimeException e) {
       return ClientFuture.failed(e);
     }
@@ -309,7 +316,7 @@ final class Campaign implements Component.Activity {
       campaign();
     } else {
       int failures = steps.failed(ACQUIRE, ApplicationCode.unwrap(failure));
-      pause(steps.backoffNanos(failures, FIRST_PAUSE_NANOS, CAMPAIGN_PAUSE_NANOS));
+      pause(steps.backoffNanos(failures, FIRST_PAUSE_NANOS, tenure.maxBackoffNanos()));
     }
   }
 
@@ -407,19 +414,10 @@ final class Campaign implements Component.Activity {
             : steps.backoffNanos(failures, FIRST_PAUSE_NANOS, WORK_PAUSE_NANOS));
   }
 
-  /**
-   * The store may not know of a loss by this process's clock, and a new store leader restarts the
-   * TTL. So even a lost lease is released, and a failed release is retried.
-   */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void release(LeaseHandle held, long pauseNanos) {
     boolean lost = held.state() == LeaseState.LOST;
-    AtomicBoolean first = new AtomicBoolean(true);
-    CompletableFuture<?> answered = held.release();
-    steps.retry(
-        "release the lease " + held.name(),
-        () -> first.getAndSet(false) ? held.release() : leases.release(held.ref()),
-        failure -> isGone(failure) || isClosing());
+    CompletableFuture<?> answered = tenure.release(held);
     if (lost) {
       campaign();
     } else {
@@ -508,5 +506,39 @@ final class Campaign implements Component.Activity {
   @SuppressWarnings("FutureReturnValueIgnored") // closing waits for it
   public void resign(boolean release) {
     lease().ifPresent(release ? LeaseHandle::release : LeaseHandle::stopRenewing);
+  }
+
+  /** Acquires and releases the seat's lease. */
+  private final class LeaseTenure implements Tenure {
+    @Override
+    public CompletableFuture<LeaseHandle> acquire() {
+      return leases.acquire(name, options);
+    }
+
+    @Override
+    public boolean isQueued() {
+      return true;
+    }
+
+    @Override
+    public long maxBackoffNanos() {
+      return CAMPAIGN_PAUSE_NANOS;
+    }
+
+    /**
+     * The store may not know of a loss by this process's clock, and a new store leader restarts the
+     * TTL. So even a lost lease is released, and a failed release is retried.
+     */
+    @Override
+    public CompletableFuture<?> release(LeaseHandle held) {
+      AtomicBoolean first = new AtomicBoolean(true);
+      CompletableFuture<?> answered = held.release();
+      CompletableFuture<?> unused =
+          steps.retry(
+              "release the lease " + held.name(),
+              () -> first.getAndSet(false) ? held.release() : leases.release(held.ref()),
+              failure -> isGone(failure) || isClosing());
+      return answered;
+    }
   }
 }

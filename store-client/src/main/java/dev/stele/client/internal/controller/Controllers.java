@@ -4,8 +4,10 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.Claims;
 import dev.stele.client.Fact;
 import dev.stele.client.Facts;
+import dev.stele.client.KeptMember;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.Leases;
+import dev.stele.client.Registration;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.ControllerBuilder;
@@ -162,6 +164,20 @@ public final class Controllers implements AutoCloseable {
   /** Returns a builder for an elector on a lease. */
   public ElectorBuilder elector(String lease) {
     return new DefaultElectorBuilder(this, Objects.requireNonNull(lease, "lease"));
+  }
+
+  /**
+   * Starts a member that stays registered.
+   *
+   * @param restored returns the client to use while this one is in an epoch before a restore
+   */
+  public KeptMember keepRegistered(Registration registration, Supplier<StoreClient> restored) {
+    MemberSpec spec = MemberSpec.of(registration);
+    Election election = election(registration.ttl(), threads("member", null));
+    DefaultKeptMember member =
+        closer.add(new DefaultKeptMember(spec, client, restored, election, closer));
+    member.begin();
+    return member;
   }
 
   /** Returns a builder for the workers of a pool. */

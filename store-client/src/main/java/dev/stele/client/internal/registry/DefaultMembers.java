@@ -3,10 +3,13 @@ package dev.stele.client.internal.registry;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.KeptMember;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseLoss;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.LeaseStatus;
 import dev.stele.client.MemberHandle;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.MemberPage;
@@ -21,10 +24,12 @@ import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.PendingGrants;
 import dev.stele.client.internal.call.RpcClient;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.facts.PrefixCache;
 import dev.stele.client.internal.facts.PrefixCache.Listener;
 import dev.stele.client.internal.lease.DefaultLeases;
+import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Member;
@@ -32,6 +37,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -43,25 +49,39 @@ import org.jspecify.annotations.Nullable;
 
 /** The members, for a client. Thread-safe. */
 public final class DefaultMembers implements Members {
+  private static final Log LOG = Log.of(DefaultMembers.class);
+
   private final MemberRpc calls;
   private final PendingGrants grants;
   private final DefaultLeases leases;
   private final Watches watches;
   private final Scheduler scheduler;
+  private final Function<Registration, KeptMember> keeper;
 
   /**
    * The members, for one client.
    *
    * @param leases keeps the leases of members that this process registers
    * @param scheduler has timers that may run callbacks
+   * @param keeper starts a kept member
    */
   public DefaultMembers(
-      RpcClient rpcClient, DefaultLeases leases, Watches watches, Scheduler scheduler) {
+      RpcClient rpcClient,
+      DefaultLeases leases,
+      Watches watches,
+      Scheduler scheduler,
+      Function<Registration, KeptMember> keeper) {
     this.calls = new MemberRpc(rpcClient);
     this.grants = rpcClient.grants();
     this.leases = leases;
     this.watches = watches;
     this.scheduler = scheduler;
+    this.keeper = keeper;
+  }
+
+  @Override
+  public KeptMember keepRegistered(Registration registration) {
+    return keeper.apply(Objects.requireNonNull(registration, "registration"));
   }
 
   @Override
@@ -71,11 +91,22 @@ public final class DefaultMembers implements Members {
     CompletableFuture<LeaseHandle> keeping =
         leases.keep(
             sent -> calls.register(registration, sent, incarnation::set), calls::deregister);
+    keeping.thenCompose(LeaseHandle::lost).thenAccept(end -> logLoss(registration.name(), end));
     return grants.offer(
         keeping.<MemberHandle>thenApply(
             lease -> new DefaultMemberHandle(registration.name(), incarnation.get(), lease, calls)),
         () -> keeping.cancel(true),
         MemberHandle::deregister);
+  }
+
+  private static void logLoss(String member, LeaseStatus end) {
+    LeaseLoss loss = end.loss().orElse(LeaseLoss.EXPIRED);
+    if (loss == LeaseLoss.EXPIRED || loss == LeaseLoss.FENCED) {
+      String why = loss + (end.detail().isEmpty() ? "" : ": " + end.detail());
+      LOG.atWarn()
+          .addKeyValue("member", member)
+          .log("member " + member + " has lost its registration and must register again: " + why);
+    }
   }
 
   @Override
@@ -129,6 +160,8 @@ public final class DefaultMembers implements Members {
   @Override
   public CompletableFuture<List<MemberInfo>> await(
       MemberQuery query, Predicate<List<MemberInfo>> enough, Duration timeout) {
+    Names.prefix("member", query.prefix());
+    Objects.requireNonNull(enough, "enough");
     return new MemberWait<List<MemberInfo>>(
             member -> matches(query, member.member()),
             members -> enough.test(members) ? Optional.of(members) : Optional.empty())
@@ -149,6 +182,8 @@ public final class DefaultMembers implements Members {
   @Override
   public CompletableFuture<MemberInfo> await(
       String name, Predicate<Member> wanted, Duration timeout) {
+    Names.name("the member's name", name);
+    Objects.requireNonNull(wanted, "wanted");
     return new MemberWait<MemberInfo>(
             member -> member.name().equals(name) && wanted.test(member.member()),
             members -> members.stream().findAny())
