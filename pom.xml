@@ -144,6 +144,7 @@
     <byte-buddy.version>1.18.17</byte-buddy.version>
     <awaitility.version>4.3.0</awaitility.version>
     <byteman.version>4.0.27</byteman.version>
+    <japicmp.version>0.27.0</japicmp.version>
     <jmh.version>1.37</jmh.version>
     <!-- 8.x is built on Jackson 3. -->
     <kubernetes-model.version>7.7.0</kubernetes-model.version>
@@ -882,7 +883,57 @@
           </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-antrun-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- Collects the sources that the compatibility page lists for this artifact. -->
+                <id>supported-sources</id>
+                <phase>prepare-package</phase>
+                <goals>
+                  <goal>run</goal>
+                </goals>
+                <configuration>
+                  <target>
+                    <property name="root" value="${maven.multiModuleProjectDirectory}"/>
+                    <loadfile property="listed" srcFile="${root}/docs/reference/compatibility.md" encoding="UTF-8" quiet="true">
+                      <filterchain>
+                        <linecontains>
+                          <contains value="| `${project.artifactId}` |"/>
+                        </linecontains>
+                        <tokenfilter delimOutput=".java,">
+                          <stringtokenizer delims="`"/>
+                          <containsregex pattern="^dev\.stele\."/>
+                          <replacestring from="." to="/"/>
+                        </tokenfilter>
+                      </filterchain>
+                    </loadfile>
+                    <!-- The default, for an artifact without a row. -->
+                    <property name="listed" value="nothing"/>
+                    <delete dir="${project.build.directory}/supported"/>
+                    <!-- stele-embedded and stele-testing take their classes from the server. -->
+                    <copy todir="${project.build.directory}/supported/sources">
+                      <fileset dir="${project.basedir}/src/main/java" includes="${listed}" erroronmissingdir="false"/>
+                      <fileset dir="${root}/store-server/src/main/java" includes="${listed}"/>
+                      <fileset dir="${root}/store-server/core/src/main/java" includes="${listed}"/>
+                    </copy>
+                    <!-- Repositories expect a Javadoc jar for each artifact. Real Javadoc replaces this page. -->
+                    <echo file="${project.build.directory}/supported/apidocs/index.html"
+                          message="${project.artifactId} has no supported Java API of its own."/>
+                  </target>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-javadoc-plugin</artifactId>
+            <configuration>
+              <sourcepath>${project.build.directory}/supported/sources</sourcepath>
+              <outputDirectory>${project.build.directory}/supported</outputDirectory>
+              <staleDataPath>${project.build.directory}/supported/stale-data.txt</staleDataPath>
+              <!-- The sources are not modules: only the jars are. -->
+              <legacyMode>true</legacyMode>
+            </configuration>
             <executions>
               <execution>
                 <id>javadoc</id>

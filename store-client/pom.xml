@@ -368,19 +368,6 @@
         </executions>
       </plugin>
     </plugins>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-javadoc-plugin</artifactId>
-          <configuration>
-            <excludePackageNames>dev.stele.client.internal:dev.stele.client.internal.*</excludePackageNames>
-            <!-- The sources are not a module: only the shaded jar is. -->
-            <legacyMode>true</legacyMode>
-          </configuration>
-        </plugin>
-      </plugins>
-    </pluginManagement>
   </build>
 
   <profiles>

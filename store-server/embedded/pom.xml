@@ -286,36 +286,5 @@
         </executions>
       </plugin>
     </plugins>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <!-- The embedding API, from the server's sources. -->
-          <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-javadoc-plugin</artifactId>
-          <configuration>
-            <sourcepath>${project.basedir}/../src/main/java:${project.basedir}/../core/src/main/java</sourcepath>
-            <legacyMode>true</legacyMode>
-            <sourceFileIncludes>
-              <include>dev/stele/server/boot/DataDirectoryException.java</include>
-              <include>dev/stele/server/boot/NodeFault.java</include>
-              <include>dev/stele/server/boot/NodeMeters.java</include>
-              <include>dev/stele/server/boot/StartException.java</include>
-              <include>dev/stele/server/boot/StoreServer.java</include>
-              <include>dev/stele/server/boot/config/ConfigBuilder.java</include>
-              <include>dev/stele/server/boot/config/ConfigException.java</include>
-              <include>dev/stele/server/boot/config/ConfigProblem.java</include>
-              <include>dev/stele/server/boot/config/Endpoint.java</include>
-              <include>dev/stele/server/boot/config/LogFormat.java</include>
-              <include>dev/stele/server/boot/config/LogLevel.java</include>
-              <include>dev/stele/server/boot/config/StoreConfig.java</include>
-              <include>dev/stele/server/port/FaultPolicy.java</include>
-              <include>dev/stele/server/port/Leadership.java</include>
-              <include>dev/stele/server/port/Membership.java</include>
-              <include>dev/stele/server/port/NodeAddress.java</include>
-            </sourceFileIncludes>
-          </configuration>
-        </plugin>
-      </plugins>
-    </pluginManagement>
   </build>
 </project>

@@ -166,21 +166,5 @@
         </configuration>
       </plugin>
     </plugins>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <!-- The cluster classes, from the server's sources. -->
-          <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-javadoc-plugin</artifactId>
-          <configuration>
-            <sourcepath>${project.basedir}/../src/main/java</sourcepath>
-            <legacyMode>true</legacyMode>
-            <sourceFileIncludes>
-              <include>dev/stele/server/testing/*.java</include>
-            </sourceFileIncludes>
-          </configuration>
-        </plugin>
-      </plugins>
-    </pluginManagement>
   </build>
 </project>
