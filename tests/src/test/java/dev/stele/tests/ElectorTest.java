@@ -11,19 +11,25 @@ import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Elector;
 import dev.stele.client.controller.Elector.ElectorState;
+import dev.stele.client.controller.LeaderInfo;
+import dev.stele.client.controller.LeaderWatch;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Term;
 import dev.stele.client.error.FencedException;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
+import dev.stele.server.testing.ClientLink;
 import dev.stele.server.testing.StoreExtension;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -53,6 +59,48 @@ final class ElectorTest {
     Term term = terms.poll(30, TimeUnit.SECONDS);
     assertThat(term).isNotNull();
     return term;
+  }
+
+  @Test
+  void anyClientReadsAndFollowsTheLeader() throws Exception {
+    BlockingQueue<Optional<LeaderInfo>> seen = new LinkedBlockingQueue<>();
+    try (LeaderWatch watch = other.watchLeader("search", seen::add)) {
+      assertThat(seen.poll(30, TimeUnit.SECONDS)).isEmpty();
+      client.leases().grant("search-2", LeaseOptions.ttl(TIMEOUT)).join();
+      assertThat(other.leader("search-2").join().orElseThrow().address()).isEmpty();
+      for (String address : List.of("a:80", "é".repeat(512))) {
+        try (Elector elector =
+            client
+                .elector("search")
+                .address(address)
+                .start(term -> new CountDownLatch(1).await())) {
+          LeaderInfo leader = seen.poll(30, TimeUnit.SECONDS).orElseThrow();
+          assertThat(leader.address()).contains(address);
+          await().atMost(TIMEOUT).until(() -> elector.status().token().orElse(0) == leader.token());
+          assertThat(other.leader("search").join()).contains(leader).isEqualTo(watch.leader());
+        }
+        assertThat(seen.poll(30, TimeUnit.SECONDS)).isEmpty();
+        assertThat(other.leader("search").join()).isEmpty();
+      }
+    }
+    for (String invalid : List.of("", "a".repeat(1025), "\ud800")) {
+      assertThatThrownBy(() -> client.elector("search").address(invalid))
+          .isInstanceOf(IllegalArgumentException.class);
+    }
+  }
+
+  @Test
+  void anUnreachableStoreIsNotReportedAsNoLeader() throws Exception {
+    client.leases().grant("mail", LeaseOptions.ttl(Duration.ofHours(1)).holder("m1")).join();
+    BlockingQueue<Optional<LeaderInfo>> seen = new LinkedBlockingQueue<>();
+    ClientLink link = STORE.link("follower");
+    link.cut();
+    try (StoreClient follower = StoreClient.connect(link.endpoints());
+        LeaderWatch watch = follower.watchLeader("mail", seen::add)) {
+      assertThatThrownBy(watch::leader).isInstanceOf(UnavailableException.class);
+      link.heal();
+      assertThat(seen.poll(30, TimeUnit.SECONDS).orElseThrow().holder()).isEqualTo("m1");
+    }
   }
 
   @Test
