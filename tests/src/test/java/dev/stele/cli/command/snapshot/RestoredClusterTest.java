@@ -258,6 +258,8 @@ final class RestoredClusterTest {
     assertWrongEpoch(old.leases().renew(lease));
     assertWrongEpoch(old.leases().release(lease));
     assertWrongEpoch(watch.closed());
+    assertWrongEpoch(old.leader("any"));
+    assertThatThrownBy(old.lock("any")::lock).isInstanceOf(WrongEpochException.class);
     assertThat(replicas(fresh, "prod/web", ReadMode.linearizable())).isEqualTo(2);
   }
 
