@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
@@ -136,6 +137,10 @@ public final class UnaryCall<Q extends Message> extends ServedCall {
 
   private void begin() {
     startClock(inbound.beganNanos());
+    if (rpc.defaultWait().requestedMillis().applyAsLong(request) != 0) {
+      // Waiters leave the memory for short calls, which the release that they wait for needs.
+      inbound.admit(Purpose.STREAM);
+    }
     inbound.expireAt(call.readDeadlineNanos() + CallLimits.REPLY_TIME.toNanos());
     serve();
   }
