@@ -22,6 +22,7 @@ import dev.stele.server.request.ReadExecutor.ReadBatch;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.call.Credentials;
 import dev.stele.server.transport.call.HeldRequest;
 import dev.stele.server.transport.call.InboundCall;
 import dev.stele.server.transport.call.ResponseStream;
@@ -284,6 +285,14 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   @Override
   public void ready() {
     sendAnswers();
+  }
+
+  /** Socket buffers and proxies hide from a client whether its upload is making progress. */
+  @Override
+  public void receiving() {
+    if (inbound().headers().containsKey(Credentials.PROGRESS) && responses.isReady()) {
+      responses.send(List.of(new AnswerBatchEncoder().encoded()));
+    }
   }
 
   @Override

@@ -40,6 +40,9 @@ public final class Credentials {
   /** Marks a forwarded call that carries several writes. See {@link ForwardedBatch}. */
   static final Metadata.Key<String> BATCH = key("stele-batch");
 
+  /** Asks a pipeline to report the progress of requests that arrive slowly. */
+  public static final Metadata.Key<String> PROGRESS = key("stele-progress");
+
   /** Every header that a call at the API listener may carry. */
   public static final ImmutableList<Metadata.Key<String>> ALL =
       ImmutableList.of(
@@ -53,7 +56,8 @@ public final class Credentials {
           CALLER_KEY,
           PROTECTED,
           BATCH,
-          PeerClient.TRACEPARENT);
+          PeerClient.TRACEPARENT,
+          PROGRESS);
 
   private Credentials() {}
 

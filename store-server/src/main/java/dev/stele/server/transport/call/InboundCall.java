@@ -49,6 +49,9 @@ public abstract class InboundCall {
     /** A request that was asked for, in Protobuf. */
     void message(byte[] request);
 
+    /** More has arrived of a request that is taking long. */
+    default void receiving() {}
+
     /** The caller sends no more requests. */
     default void halfClose() {}
 

@@ -142,6 +142,11 @@ public final class StreamCall<Q extends Message> implements InboundCall.Listener
   }
 
   @Override
+  public void receiving() {
+    requests.receiving();
+  }
+
+  @Override
   public void halfClose() {
     if (!failed && !expired) {
       requests.finished();
@@ -183,6 +188,9 @@ public final class StreamCall<Q extends Message> implements InboundCall.Listener
 
     /** Called when the caller can accept more responses again. */
     void ready();
+
+    /** More has arrived of a request that is taking long. */
+    default void receiving() {}
 
     /** The caller sends no more requests. */
     void finished();

@@ -369,6 +369,11 @@ final class HttpCall extends InboundCall {
     }
 
     @Override
+    public void receiving() {
+      arrive(() -> listener().receiving());
+    }
+
+    @Override
     public void halfClose() {
       arrive(() -> listener().halfClose());
     }

@@ -44,12 +44,17 @@ final class RequestReader {
 
   private static final int CHUNK_OVERHEAD_BYTES = 160;
 
+  private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(100);
+
   /** The call that gets the requests. */
   interface Receiver {
     /** Whether the call still accepts requests. */
     boolean isOpen();
 
     void message(byte[] request);
+
+    /** More has arrived of a stream's request that is taking long. */
+    void receiving();
 
     /** Closes the call with {@code failure}, after what it has sent. */
     void refuse(Failure failure);
@@ -92,6 +97,9 @@ final class RequestReader {
 
   /** When it last completed a request or a window, or was not expected to. */
   private long advancedNanos;
+
+  /** When the current request began, or its progress was last reported. */
+  private long reportedNanos;
 
   /** Whether the reader waits for memory or for a conversion. */
   private boolean paused;
@@ -225,6 +233,9 @@ final class RequestReader {
       receivedBytes += available - in.readableBytes();
       exchange.expect(complete ? 0 : request.writableBytes());
       exchange.consumed(available - in.readableBytes());
+      if (isStream && !complete && refusal == null) {
+        reportProgress(begins);
+      }
       if (refusal != null) {
         refuse(refusal);
       } else if (complete) {
@@ -234,6 +245,15 @@ final class RequestReader {
       } else {
         contactNanos = exchange.link.nanos();
       }
+    }
+  }
+
+  private void reportProgress(boolean begins) {
+    if (begins) {
+      reportedNanos = exchange.link.nanos();
+    } else if (exchange.link.hasPassed(PROGRESS_INTERVAL, reportedNanos)) {
+      reportedNanos = exchange.link.nanos();
+      receiver.receiving();
     }
   }
 
