@@ -29,6 +29,7 @@ import dev.stele.proto.v1.TxnRequest;
 import dev.stele.proto.v1.TxnResponse;
 import io.grpc.BindableService;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.Optional;
@@ -63,6 +64,8 @@ final class FakeNode {
     record Failure(StatusRuntimeException error) implements Reply {}
 
     record Answer(Message message) implements Reply {}
+
+    record Delayed(FakeScheduler time, long millis, @Nullable Reply reply) implements Reply {}
 
     enum Silence implements Reply {
       INSTANCE
@@ -111,6 +114,12 @@ final class FakeNode {
     return this;
   }
 
+  /** Responds late: with the error, or with success if it is null. */
+  FakeNode delays(FakeScheduler time, long millis, @Nullable StatusRuntimeException error) {
+    script.add(new Reply.Delayed(time, millis, error == null ? null : new Reply.Failure(error)));
+    return this;
+  }
+
   void forgetScript() {
     script.clear();
   }
@@ -147,7 +156,15 @@ final class FakeNode {
   @SuppressWarnings("unchecked") // a script that answers with another type fails its test
   private static <A extends Message> void reply(
       @Nullable Reply reply, StreamObserver<A> observer, Message success) {
-    if (reply instanceof Reply.Failure failure) {
+    if (reply instanceof Reply.Delayed late) {
+      if (observer instanceof ServerCallStreamObserver<A> call) {
+        // Without a handler, responding to a cancelled call throws.
+        call.setOnCancelHandler(() -> {});
+      }
+      late.time()
+          .scheduleUnnoticed(
+              late.millis() * 1_000_000, () -> reply(late.reply(), observer, success));
+    } else if (reply instanceof Reply.Failure failure) {
       observer.onError(failure.error());
     } else if (reply != Reply.Silence.INSTANCE) {
       observer.onNext((A) (reply instanceof Reply.Answer answer ? answer.message() : success));

@@ -15,7 +15,9 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.TxnResponse;
 import io.grpc.StatusRuntimeException;
+import io.grpc.SynchronizationContext;
 import io.grpc.protobuf.StatusProto;
+import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -42,6 +44,8 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
   @Override
   public StreamObserver<CallBatch> exchange(StreamObserver<AnswerBatch> answers) {
     Stream stream = new Stream(answers);
+    ((ServerCallStreamObserver<AnswerBatch>) answers)
+        .setOnCancelHandler(() -> stream.cancelled = true);
     streams.add(stream);
     return stream;
   }
@@ -58,6 +62,14 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
   /** One client's. */
   final class Stream implements StreamObserver<CallBatch> {
     private final StreamObserver<AnswerBatch> answers;
+    private final SynchronizationContext sender =
+        new SynchronizationContext(
+            (thread, fault) -> {
+              throw new AssertionError(fault);
+            });
+    private int unanswered;
+    private boolean halfClosed;
+    volatile boolean cancelled;
 
     private Stream(StreamObserver<AnswerBatch> answers) {
       this.answers = answers;
@@ -71,6 +83,7 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
     @Override
     public void onNext(CallBatch batch) {
       received.add(batch);
+      sender.execute(() -> unanswered += batch.getCallsCount());
       for (PipelineCall call : batch.getCallsList()) {
         serve(batch, call);
       }
@@ -125,13 +138,28 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
 
     @Override
     public void onCompleted() {
-      answers.onCompleted();
+      sender.execute(
+          () -> {
+            halfClosed = true;
+            endIfAnswered();
+          });
+    }
+
+    private void endIfAnswered() {
+      if (halfClosed && unanswered == 0) {
+        answers.onCompleted();
+      }
     }
 
     private void send(ResponseHeader header, PipelineAnswer.Builder answer) {
-      synchronized (this) {
-        answers.onNext(AnswerBatch.newBuilder().setHeader(header).addAnswers(answer).build());
-      }
+      sender.execute(
+          () -> {
+            if (!cancelled) {
+              answers.onNext(AnswerBatch.newBuilder().setHeader(header).addAnswers(answer).build());
+              unanswered--;
+              endIfAnswered();
+            }
+          });
     }
 
     /** The answer to one call. */

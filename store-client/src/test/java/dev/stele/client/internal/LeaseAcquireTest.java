@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
+import dev.stele.client.Leases;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.LeaseHeldException;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.call.SessionPool;
 import dev.stele.proto.v1.AcquireLeaseRequest;
 import dev.stele.proto.v1.AcquireLeaseResponse;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
@@ -61,6 +63,19 @@ final class LeaseAcquireTest {
     assertThat(held.holder()).isEqualTo("other");
     assertThat(held.token()).isEqualTo(33);
     assertThat(cluster.a.calls()).isEqualTo(1);
+  }
+
+  @Test
+  void waitersThatEachBlockASessionDoNotDelayFreeLeases() {
+    Leases leases = cluster.client("a:1").leases();
+    LeaseOptions waiting = TEN.waitingUpTo(Duration.ofMinutes(1));
+    for (int waiter = 0; waiter <= SessionPool.MAX_SESSIONS; waiter++) {
+      cluster.a.isSilent();
+      assertThat(leases.grant("busy", waiting)).isNotDone();
+      for (int i = 0; i < SessionPool.WINDOW; i++) {
+        assertThat(leases.grant("free", waiting)).isCompleted();
+      }
+    }
   }
 
   @Test

@@ -65,7 +65,7 @@ final class PipelineTest {
     StoreClient client = cluster.client("a:1");
     client.facts().put(WEB, THREE).join();
     List<CompletableFuture<?>> writes = new ArrayList<>();
-    cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
+    cluster.a.delays(cluster.time, 100, null);
     CompletableFuture<?> done =
         client
             .facts()
@@ -190,7 +190,7 @@ final class PipelineTest {
   }
 
   @Test
-  void attemptTimeoutLeavesASilentNodeAndSendsACancel() {
+  void stalledAttemptIsCancelledOnceAnotherNodeResponds() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1", "b:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -200,10 +200,9 @@ final class PipelineTest {
 
     write.join();
     List<CallBatch> received = cluster.a.pipeline.received;
-    assertThat(received.get(1).getCancelledList())
-        .containsExactly(received.get(0).getCalls(0).getId());
-    assertThat(received.get(0).getCalls(0).getTimeoutMillis()).isBetween(1_660, 1_680);
-    assertThat(cluster.a.pipeline.streams).hasSize(1);
+    assertThat(received.get(0).getCalls(0).getTimeoutMillis()).isBetween(4_990, 5_010);
+    cluster.time.advance(Duration.ofSeconds(2));
+    assertThat(cluster.a.pipeline.streams).singleElement().matches(stream -> stream.cancelled);
   }
 
   @Test

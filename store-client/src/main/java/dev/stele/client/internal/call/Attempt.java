@@ -15,6 +15,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   private final Request<Q, A, R> request;
   private final EndpointConnection endpoint;
   private final EpochTracker.Known sentUnder;
+  private long startedNanos;
 
   private Attempt(
       Request<Q, A, R> request,
@@ -79,14 +80,15 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
     return sentUnder;
   }
 
-  void start(long timeoutNanos) {
-    endpoint.send(this, timeoutNanos);
+  long startedNanos() {
+    return startedNanos;
   }
 
-  /**
-   * Cancels the attempt. Does nothing before the attempt is sent; {@link Request} calls it again
-   * after sending.
-   */
+  void start(long nowNanos, long timeoutNanos, long stallNanos) {
+    startedNanos = nowNanos;
+    endpoint.send(this, timeoutNanos, stallNanos);
+  }
+
   void cancel() {
     endpoint.cancel(this);
   }
@@ -107,16 +109,26 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
     } else {
       header = shared.toBuilder().mergeFrom(own).build();
     }
-    request.answered(this, header, answer);
+    request.execute(() -> request.answered(this, header, answer));
   }
 
   @Override
   protected void failed(CallFailure failure) {
-    request.failed(endpoint, request.screen(this, failure));
+    request.execute(() -> request.failed(this, failure));
+  }
+
+  @Override
+  protected void stalled() {
+    request.execute(() -> request.stalled(this));
+  }
+
+  @Override
+  protected boolean waits() {
+    return request.waits;
   }
 
   @Override
   protected void threw(Throwable fault) {
-    request.broke(fault);
+    request.refused(fault);
   }
 }

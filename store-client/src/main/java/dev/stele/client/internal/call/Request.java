@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
-import dev.stele.client.error.AlreadyExistsException;
-import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.CorruptException;
-import dev.stele.client.error.FencedException;
-import dev.stele.client.error.LeaseHeldException;
 import dev.stele.client.error.LimitExceededException;
-import dev.stele.client.error.NotFoundException;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
-import dev.stele.client.error.SessionExpiredException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
@@ -25,16 +19,22 @@ import dev.stele.client.internal.transport.RetryPolicy.Rules;
 import dev.stele.client.internal.transport.Route;
 import dev.stele.client.internal.transport.WrongEndpoints;
 import dev.stele.proto.v1.ResponseHeader;
+import io.grpc.SynchronizationContext;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One request with all its attempts. At most one attempt is in flight at a time.
+ * One request with all its attempts. Each attempt may use all of the remaining time. If one stalls,
+ * the next starts beside it (hedging), and the first response wins.
  *
  * <p>A write in a session is retried regardless of how the last attempt failed, always with the
  * same sequence number, until its outcome is known or it times out. A write without a session is
  * retried only if the last attempt certainly changed nothing.
+ *
+ * <p>The state changes only inside {@link #execute}.
  */
 final class Request<Q, A, R> extends ClientFuture<R> {
   /**
@@ -45,7 +45,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
 
   private static final int MIN_RETRY_PART = 10;
 
-  /** How often a request checks {@link RpcCall#ready}. */
+  /** How often a request checks {@link RpcCall.Timing#isReady}. */
   private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
   private static final Log LOG = Log.of(Request.class);
@@ -53,7 +53,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private final RpcClient rpcClient;
   private final RpcCall<Q, A, R> rpcCall;
   private final long deadlineNanos;
-  private final long attemptNanos;
+  private final long stallNanos;
   private final long minRetryNanos;
   private final long readyByNanos;
   private final Executor callbacks;
@@ -65,43 +65,61 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   /** The W3C context that every attempt sends, or empty. Set before the first attempt. */
   String traceparent = "";
 
+  /** Whether the node may hold this request until its timeout. Set before the first attempt. */
+  boolean waits;
+
+  private final SynchronizationContext steps =
+      new SynchronizationContext((thread, fault) -> fail(fault));
+
+  /** Oldest first. */
+  private final List<Attempt<Q, A, R>> inFlight = new ArrayList<>(1);
+
+  /** The attempt whose failure or stall starts the next one. */
+  private @Nullable Attempt<Q, A, R> current;
+
+  private Phase phase = Phase.TRYING;
   private int attempts;
   private boolean owesToken;
   private boolean reopened;
   private boolean reachedANode;
   private @Nullable TlsException tlsFailure;
   private @Nullable WrongEpochException wrongEndpoint;
-  private volatile boolean broken;
-  private volatile boolean expedited;
+  private boolean expedited;
   private @Nullable SessionSequence place;
-  private @Nullable SteleException lastFailure;
-  private volatile @Nullable Attempt<Q, A, R> inFlight;
+  private @Nullable CallFailure lastFailure;
+
+  private enum Phase {
+    TRYING,
+    /** No further attempt starts, but those in flight may still succeed. */
+    DRAINING,
+    ENDED
+  }
 
   /**
    * Creates an unsent request.
    *
-   * @param attemptNanos the timeout of one attempt, if a retry is possible
+   * @param stallNanos how long an attempt may make no progress before the next one starts
    * @param writeQueue assigns a write its session slot; null for reads and without sessions
    */
   Request(
       RpcClient rpcClient,
       RpcCall<Q, A, R> rpcCall,
       long deadlineNanos,
-      long attemptNanos,
+      long stallNanos,
       Executor callbacks,
       @Nullable WriteQueue writeQueue) {
     this.rpcClient = rpcClient;
     this.writeQueue = writeQueue;
     this.rpcCall = rpcCall;
     this.deadlineNanos = deadlineNanos;
-    this.attemptNanos = attemptNanos;
+    this.stallNanos = stallNanos;
     this.callbacks = callbacks;
     this.retries =
         new RetryPolicy(
             rpcClient.endpoints(), rpcClient.scheduler(), Rules.urgent(rpcCall.route()));
     long givenNanos = deadlineNanos - rpcClient.scheduler().nanoTime();
     this.minRetryNanos = Math.min(givenNanos / MIN_RETRY_PART, MIN_RETRY_MAX_NANOS);
-    this.readyByNanos = deadlineNanos - givenNanos + rpcClient.attemptNanos();
+    this.readyByNanos = deadlineNanos - givenNanos + rpcClient.stallNanos();
     this.seenBefore = rpcCall.monotonic() ? rpcClient.epochs().known().revision() : 0;
   }
 
@@ -113,52 +131,46 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     return deadlineNanos;
   }
 
+  /** Runs a step after all earlier ones, without blocking. An exception fails the request. */
+  void execute(Runnable step) {
+    steps.execute(step);
+  }
+
   /** Makes the first attempt. Exceptions caused by invalid arguments are thrown to the caller. */
   void begin() {
-    try {
-      tryNext();
-    } catch (RuntimeException | Error e) {
-      broke(e);
-      throw e;
+    // No other thread knows the request yet, so the step runs on this one.
+    List<RuntimeException> thrown = new ArrayList<>();
+    execute(
+        () -> {
+          try {
+            tryNext();
+          } catch (RuntimeException e) {
+            thrown.add(e);
+            fail(e);
+          }
+        });
+    if (!thrown.isEmpty()) {
+      throw thrown.get(0);
     }
   }
 
   /** Makes the next attempt. Throws nothing. */
   void attempt() {
-    try {
-      tryNext();
-    } catch (RuntimeException | Error e) {
-      broke(e);
-    }
-  }
-
-  /** Fails the request with an unexpected exception that would otherwise go unreported. */
-  void broke(Throwable fault) {
-    broken = true;
-    fail(fault);
-    Attempt<Q, A, R> attempt = inFlight;
-    if (attempt != null) {
-      attempt.cancel();
-    }
+    execute(this::tryNext);
   }
 
   private void tryNext() {
-    if (isDone() || broken) {
-      leaveSession();
-      return;
-    }
-    if (rpcClient.isClosed()) {
-      fail(lastFailure != null ? lastFailure : unavailable("the client is closed"));
+    if (isDone() || phase == Phase.ENDED) {
+      end();
       return;
     }
     long now = rpcClient.scheduler().nanoTime();
     long leftNanos = deadlineNanos - now;
-    if (lastFailure != null && leftNanos < Math.max(1, minRetryNanos)) {
-      fail(lastFailure);
-      return;
-    }
-    if (leftNanos <= 0) {
-      fail(unavailable("the request timed out"));
+    if (phase == Phase.DRAINING
+        || rpcClient.isClosed()
+        || leftNanos <= 0
+        || (lastFailure != null && leftNanos < minRetryNanos)) {
+      drain();
       return;
     }
     if (owesToken && !rpcClient.retryBudget().take(now)) {
@@ -169,13 +181,12 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     if (writeQueue != null && place == null) {
       SessionSequence entered = writeQueue.enter(this);
       if (entered == null) {
-        // Another thread may already have admitted the write: do not touch this request again.
         return;
       }
       place = entered;
     }
     // Two thirds of the request timeout are reserved for attempts.
-    if (attempts == 0 && !rpcCall.ready().getAsBoolean() && now - readyByNanos < 0) {
+    if (attempts == 0 && !rpcCall.timing().isReady() && now - readyByNanos < 0) {
       rpcClient.later(this, READY_POLL_NANOS);
       return;
     }
@@ -189,35 +200,39 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     EpochTracker.Known known = entered == null ? rpcClient.epochs().known() : entered.known();
     boolean once = rpcCall.method().write() && entered == null;
     Attempt<Q, A, R> attempt = Attempt.of(this, endpoint, known, entered);
-    inFlight = attempt;
-    attempt.start(once ? leftNanos : Math.min(leftNanos, attemptNanos));
-    if (isCancelled() || expedited) {
-      attempt.cancel();
-    }
+    inFlight.add(attempt);
+    current = attempt;
+    attempt.start(now, leftNanos, once ? leftNanos : stallNanos);
   }
 
   /** Called when the write gets a session slot. */
   void admitted(SessionSequence entered) {
-    place = entered;
-    attempt();
+    execute(
+        () -> {
+          place = entered;
+          tryNext();
+        });
   }
 
-  /** Called when the write gets no session slot. It was not sent. */
+  /** Fails the request: it got no session slot, or this client has a bug. */
   void refused(Throwable reason) {
-    fail(reason);
+    execute(() -> fail(reason));
   }
 
   /** An attempt was answered. */
   void answered(Attempt<Q, A, R> attempt, ResponseHeader header, A message) {
+    if (phase == Phase.ENDED) {
+      return;
+    }
     EndpointConnection endpoint = attempt.endpoint();
     long now = rpcClient.scheduler().nanoTime();
     boolean sameHistory = rpcClient.epochs().observe(attempt.sentUnder(), header, now);
     if (!sameHistory && rpcClient.epochs().isWrongEndpoint(header)) {
-      failed(
-          endpoint,
-          wrongEndpoints().skip(endpoint, WrongEndpoints.mismatch(header, endpoint), now));
+      handleFailure(
+          attempt, wrongEndpoints().skip(endpoint, WrongEndpoints.mismatch(header, endpoint), now));
       return;
     }
+    inFlight.remove(attempt);
     if (header.getUnhealthy()) {
       endpoint.failedLastingly(now);
     } else {
@@ -238,7 +253,8 @@ final class Request<Q, A, R> extends ClientFuture<R> {
       fail(broken);
       return;
     }
-    leaveSession();
+    end();
+    rpcCall.timing().answered(attempt.startedNanos());
     callbacks.execute(() -> read(endpoint, header, message));
   }
 
@@ -290,16 +306,13 @@ final class Request<Q, A, R> extends ClientFuture<R> {
 
   /** Ends this attempt and makes the next one now. */
   void expedite() {
-    Attempt<Q, A, R> attempt = inFlight;
-    if (attempt != null) {
-      expedited = true;
-      attempt.cancel();
-    }
-  }
-
-  CallFailure screen(Attempt<Q, A, R> attempt, CallFailure failure) {
-    return wrongEndpoints()
-        .screen(attempt.endpoint(), attempt.sentUnder(), failure, rpcClient.scheduler().nanoTime());
+    execute(
+        () -> {
+          if (current != null) {
+            expedited = true;
+            current.cancel();
+          }
+        });
   }
 
   private WrongEndpoints wrongEndpoints() {
@@ -312,49 +325,117 @@ final class Request<Q, A, R> extends ClientFuture<R> {
       wrongEndpoint = refusal;
     }
     return wrongEndpoint != null && failure.retriable() && wrongEndpoints().areAllWrong(now)
-        ? doubt.weigh(CallFailure.last(wrongEndpoint)).exception()
+        ? wrongEndpoint
         : null;
   }
 
-  /** An attempt failed. */
-  void failed(EndpointConnection endpoint, CallFailure failure) {
-    if (expedited && place != null) {
-      // This client ended the attempt, which says nothing about the endpoint.
-      expedited = false;
-      lastFailure = doubt.weigh(failure).exception();
-      attempt();
+  /** An attempt makes no progress. It continues, and the next one starts as after a failure. */
+  void stalled(Attempt<Q, A, R> attempt) {
+    if (attempt != current) {
       return;
     }
-    if (reopens(failure)) {
-      return;
-    }
+    current = null;
+    reachedANode = true;
     long now = rpcClient.scheduler().nanoTime();
-    if (!expedited && !isCancelled()) {
-      retries.failed(endpoint, failure, now);
-      if (failure.isOutage()) {
-        endpoint.unserved(retries.startedNanos(), EndpointConnection.RECONNECT_NANOS);
+    EndpointConnection endpoint = attempt.endpoint();
+    CallFailure timeout =
+        CallFailure.elsewhere(unavailable("timed out waiting for a response (" + endpoint + ")"));
+    lastFailure = timeout;
+    blame(endpoint, timeout, now);
+    retry(endpoint, 0, now);
+  }
+
+  /** An attempt failed. */
+  void failed(Attempt<Q, A, R> attempt, CallFailure failure) {
+    if (phase != Phase.ENDED) {
+      long now = rpcClient.scheduler().nanoTime();
+      handleFailure(
+          attempt, wrongEndpoints().screen(attempt.endpoint(), attempt.sentUnder(), failure, now));
+    }
+  }
+
+  private void handleFailure(Attempt<Q, A, R> attempt, CallFailure failure) {
+    List<Attempt<Q, A, R>> older = List.copyOf(inFlight.subList(0, inFlight.indexOf(attempt)));
+    inFlight.remove(attempt);
+    boolean wasCurrent = attempt == current;
+    if (wasCurrent) {
+      current = null;
+      if (reopens(failure)) {
+        return;
       }
     }
-    boolean safeAgain = place != null || rpcCall.method().repeatable();
-    CallFailure weighed = safeAgain ? doubt.weigh(failure) : failure;
-    lastFailure = weighed.exception();
+    CallFailure weighed = weigh(failure);
+    // The stalled attempt may itself have used up the limit.
+    boolean retriable =
+        weighed.retriable()
+            || (!older.isEmpty()
+                && failure.exception() instanceof LimitExceededException
+                && !UnknownOutcome.isConclusive(failure.exception()));
+    long now = rpcClient.scheduler().nanoTime();
+    if (wasCurrent && !expedited) {
+      blame(attempt.endpoint(), failure, now);
+    }
+    if (!retriable) {
+      reject(failure, older);
+    } else if (wasCurrent) {
+      lastFailure = failure;
+      retryAfter(attempt.endpoint(), failure, weighed, now);
+    } else if (phase == Phase.DRAINING) {
+      drain();
+    }
+  }
+
+  private CallFailure weigh(CallFailure failure) {
+    return place != null || rpcCall.method().repeatable() ? doubt.weigh(failure) : failure;
+  }
+
+  private void blame(EndpointConnection endpoint, CallFailure failure, long now) {
+    retries.failed(endpoint, failure, now);
+    if (failure.isOutage()) {
+      endpoint.unserved(retries.startedNanos(), EndpointConnection.RECONNECT_NANOS);
+    }
+  }
+
+  /**
+   * Ends the request with a failure that no retry can fix. If a node may have sent it without
+   * consulting the log, the other attempts of a write decide whether its outcome is known.
+   *
+   * @param overtaken stalled attempts that are no longer worth waiting for
+   */
+  private void reject(CallFailure failure, List<Attempt<Q, A, R>> overtaken) {
+    if (!rpcCall.method().changes() || UnknownOutcome.isConclusive(failure.exception())) {
+      fail(failure.exception());
+      return;
+    }
+    lastFailure = failure;
+    overtaken.forEach(Attempt::cancel);
+    drain();
+  }
+
+  private void retryAfter(
+      EndpointConnection endpoint, CallFailure failure, CallFailure weighed, long now) {
+    if (expedited) {
+      expedited = false;
+      tryNext();
+      return;
+    }
     SteleException lost = lost(failure, now);
     SteleException hopeless = lost != null ? lost : hopeless(endpoint, weighed, now);
     if (hopeless != null) {
-      fail(hopeless);
+      reject(CallFailure.last(hopeless), inFlight);
+    } else {
+      retry(endpoint, failure.retryAfterNanos(), now);
+    }
+  }
+
+  private void retry(EndpointConnection endpoint, long retryAfterNanos, long now) {
+    if (isDone() || rpcClient.isClosed() || attempts >= RpcClient.MAX_ATTEMPTS) {
+      drain();
       return;
     }
-    if (!weighed.retriable()
-        || isDone()
-        || broken
-        || rpcClient.isClosed()
-        || attempts >= RpcClient.MAX_ATTEMPTS) {
-      fail(weighed.exception());
-      return;
-    }
-    long delayNanos = retries.delayNanos(weighed.retryAfterNanos(), now);
+    long delayNanos = retries.delayNanos(retryAfterNanos, now);
     if (delayNanos > deadlineNanos - now - minRetryNanos || !mayRetry(now)) {
-      fail(weighed.exception());
+      drain();
       return;
     }
     LOG.atDebug()
@@ -401,22 +482,24 @@ final class Request<Q, A, R> extends ClientFuture<R> {
         || expired == null
         || reopened
         || doubt.exists()
+        || !inFlight.isEmpty()
         || failure.exception().reason() != Reason.SESSION_EXPIRED) {
       return false;
     }
     reopened = true;
+    expedited = false;
     place = null;
     writeQueue.expired(expired);
     attempt();
     return true;
   }
 
-  /** Takes a token of the retry budget. A write whose outcome is unknown may also wait for one. */
+  /** Takes a token of the retry budget. A request whose outcome is open may also wait for one. */
   private boolean mayRetry(long now) {
     if (rpcClient.retryBudget().take(now)) {
       return true;
     }
-    owesToken = doubt.exists() && rpcClient.retryBudget().refills();
+    owesToken = (doubt.exists() || !inFlight.isEmpty()) && rpcClient.retryBudget().refills();
     return owesToken;
   }
 
@@ -424,7 +507,26 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     return new UnavailableException(Reason.NO_QUORUM, message, null, null);
   }
 
-  private void leaveSession() {
+  /** Starts no further attempt, and fails the request if none is in flight. */
+  private void drain() {
+    phase = Phase.DRAINING;
+    current = null;
+    if (!inFlight.isEmpty()) {
+      return;
+    }
+    if (lastFailure != null) {
+      fail(weigh(lastFailure).exception());
+    } else {
+      fail(unavailable(rpcClient.isClosed() ? "the client is closed" : "the request timed out"));
+    }
+  }
+
+  /** Cancels the remaining attempts and frees the session slot. Nothing is sent after this. */
+  private void end() {
+    phase = Phase.ENDED;
+    current = null;
+    inFlight.forEach(Attempt::cancel);
+    inFlight.clear();
     SessionSequence entered = place;
     if (writeQueue != null && entered != null) {
       place = null;
@@ -432,84 +534,18 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
   }
 
-  /** Ends the request. Nothing is sent after this. */
   private void fail(Throwable failure) {
-    leaveSession();
+    end();
     callbacks.execute(() -> completeExceptionally(failure));
   }
 
-  /** Also stops the current attempt. A write that was already sent may still have taken effect. */
+  /** Also stops the attempts. A write that was already sent may still have taken effect. */
   @Override
   public boolean cancel(boolean mayInterruptIfRunning) {
     boolean cancelled = super.cancel(mayInterruptIfRunning);
-    Attempt<Q, A, R> attempt = inFlight;
-    if (cancelled && attempt != null) {
-      attempt.cancel();
+    if (cancelled) {
+      execute(this::end);
     }
     return cancelled;
-  }
-
-  /**
-   * Tracks whether the outcome of a write is unknown across all its attempts. The last failure
-   * alone is not enough: if a node refuses to forward a write, an earlier attempt without a
-   * response may still have taken effect.
-   */
-  static final class UnknownOutcome {
-    private @Nullable OutcomeUnknownException first;
-
-    /** Whether an attempt may have taken effect, or may still do so. */
-    boolean exists() {
-      return first != null;
-    }
-
-    /**
-     * Combines a failed attempt with the earlier ones.
-     *
-     * @return the failure for the write as a whole. It is also retriable if only the session makes
-     *     a retry safe. The caller gets its exception if the write ends here
-     */
-    CallFailure weigh(CallFailure failure) {
-      SteleException exception = failure.exception();
-      if (exception instanceof OutcomeUnknownException unknown) {
-        if (first == null) {
-          first = unknown;
-        }
-        return again(failure, unknown, true);
-      }
-      if (first == null || isConclusive(exception)) {
-        return failure;
-      }
-      String message = first.getMessage() + "; last: " + exception.reason() + ": ";
-      return again(
-          failure,
-          new OutcomeUnknownException(message + exception.getMessage(), exception),
-          failure.retriable() || exception instanceof LimitExceededException);
-    }
-
-    private static CallFailure again(
-        CallFailure failure, OutcomeUnknownException exception, boolean retriable) {
-      return new CallFailure(
-          exception,
-          retriable,
-          failure.endpointFailed(),
-          failure.leaderEndpoint(),
-          failure.retryAfterNanos());
-    }
-
-    /**
-     * Whether this rejection is final, regardless of earlier attempts. That holds for rejections
-     * that come from the log: the session stores them and returns them to every attempt. A node can
-     * send the others without consulting the log.
-     */
-    private static boolean isConclusive(SteleException exception) {
-      return exception instanceof CompareFailedException
-          || exception instanceof AlreadyExistsException
-          || exception instanceof NotFoundException
-          || exception instanceof FencedException
-          || exception instanceof LeaseHeldException
-          || exception instanceof SessionExpiredException
-          || (exception instanceof LimitExceededException limit && limit.tenant().isPresent())
-          || exception.reason() == Reason.REPLY_TOO_LARGE;
-    }
   }
 }

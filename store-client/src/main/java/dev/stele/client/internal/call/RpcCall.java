@@ -5,7 +5,6 @@ import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.function.BiFunction;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
@@ -17,7 +16,7 @@ import java.util.function.Function;
  * @param message builds the request for a header; called for each attempt
  * @param answer builds the result from the header and the response. The header may have been sent
  *     separately. Throws IllegalArgumentException if the response cannot be decoded
- * @param ready polled before the first attempt, which waits for it for part of the timeout
+ * @param timing delays the first attempt, and learns when the successful one was sent
  */
 public record RpcCall<Q, A, R>(
     RpcMethod<Q, A> method,
@@ -25,7 +24,19 @@ public record RpcCall<Q, A, R>(
     boolean monotonic,
     Function<RequestHeader, Q> message,
     BiFunction<ResponseHeader, A, R> answer,
-    BooleanSupplier ready) {
+    Timing timing) {
+  private static final Timing UNTIMED = new Timing() {};
+
+  /** For calls whose result counts from the time of sending, such as a lease's TTL. */
+  public interface Timing {
+    /** Polled before the first attempt, which waits for it for part of the timeout. */
+    default boolean isReady() {
+      return true;
+    }
+
+    /** Receives a time before the answered attempt was sent. That may not be the last attempt. */
+    default void answered(long sentNanos) {}
+  }
 
   /** A call that is sent at once. */
   public RpcCall(
@@ -34,6 +45,6 @@ public record RpcCall<Q, A, R>(
       boolean monotonic,
       Function<RequestHeader, Q> message,
       BiFunction<ResponseHeader, A, R> answer) {
-    this(method, route, monotonic, message, answer, () -> true);
+    this(method, route, monotonic, message, answer, UNTIMED);
   }
 }

@@ -23,10 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Sends requests, and holds what they share. Thread-safe; a request whose first attempt succeeds
- * takes no lock.
- */
+/** Sends requests, and holds what they share. Thread-safe. */
 public final class RpcClient implements AutoCloseable {
   /**
    * The greatest number of attempts of one request, whatever its timeout and the retry budget
@@ -46,9 +43,9 @@ public final class RpcClient implements AutoCloseable {
   private final PendingGrants grants;
   private final long timeoutNanos;
   private final boolean sessions;
-  private final Part<WriteQueue> writeQueue = new Part<>(this::newWriteQueue, WriteQueue::close);
+  private final Part<WriteQueue> writeQueue = newWriteQueue(SessionPool.MAX_SESSIONS);
   private final Part<WriteQueue> waitingWriteQueue =
-      new Part<>(this::newWriteQueue, WriteQueue::close);
+      newWriteQueue(SessionPool.MAX_WAITING_SESSIONS);
   private final Set<Request<?, ?, ?>> waiting = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
@@ -65,13 +62,15 @@ public final class RpcClient implements AutoCloseable {
     this.sessions = settings.sessions();
   }
 
-  private WriteQueue newWriteQueue() {
-    return new WriteQueue(this, new SessionPool(new SessionIds()));
+  private Part<WriteQueue> newWriteQueue(int maxSessions) {
+    return new Part<>(
+        () -> new WriteQueue(this, new SessionPool(new SessionIds(), maxSessions)),
+        WriteQueue::close);
   }
 
   /** Sends a request. */
   public <Q, A, R> CompletableFuture<R> call(RpcCall<Q, A, R> rpcCall) {
-    return call(rpcCall, timeoutNanos, attemptNanos(), writeQueue);
+    return call(rpcCall, timeoutNanos, stallNanos(), writeQueue);
   }
 
   /** Sends a request that gives up a lease or a claim, which closing and exiting wait for. */
@@ -101,13 +100,14 @@ public final class RpcClient implements AutoCloseable {
   }
 
   private <Q, A, R> CompletableFuture<R> call(
-      RpcCall<Q, A, R> rpcCall, long givenNanos, long attemptNanos, Part<WriteQueue> queue) {
+      RpcCall<Q, A, R> rpcCall, long givenNanos, long stallNanos, Part<WriteQueue> queue) {
     // The time spent loading Netty does not count against the request timeout.
     endpoints.prepare();
     long deadlineNanos = scheduler.nanoTime() + givenNanos;
     WriteQueue entered = sessions && rpcCall.method().write() ? queue.get() : null;
     Request<Q, A, R> request =
-        new Request<>(this, rpcCall, deadlineNanos, attemptNanos, callbacks, entered);
+        new Request<>(this, rpcCall, deadlineNanos, stallNanos, callbacks, entered);
+    request.waits = queue == waitingWriteQueue;
     metrics.observe(rpcCall.method(), request);
     request.begin();
     return request;
@@ -164,11 +164,8 @@ public final class RpcClient implements AutoCloseable {
     return closed;
   }
 
-  /**
-   * The timeout of one attempt of a retriable request. It leaves time for other endpoints if one is
-   * unresponsive.
-   */
-  long attemptNanos() {
+  /** How long an attempt may make no progress before another one starts beside it. */
+  long stallNanos() {
     return timeoutNanos / ATTEMPTS_IN_TIME + 1;
   }
 

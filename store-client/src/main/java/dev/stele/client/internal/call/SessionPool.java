@@ -32,6 +32,14 @@ public final class SessionPool {
    */
   public static final int MAX_SESSIONS = 16;
 
+  /**
+   * The same for writes that wait for a lease. Each may block a session for as long as it waits, so
+   * a client needs at most one session per waiter, and at most one per 256 acquisitions in a
+   * minute.
+   */
+  static final int MAX_WAITING_SESSIONS = 4_096;
+
+  private final int maxSessions;
   private final Supplier<ByteString> ids;
   private volatile @Nullable Generation current;
 
@@ -41,7 +49,8 @@ public final class SessionPool {
   /**
    * A pool whose sessions get their ids from {@code ids}, which never returns the same one twice.
    */
-  public SessionPool(Supplier<ByteString> ids) {
+  public SessionPool(Supplier<ByteString> ids, int maxSessions) {
+    this.maxSessions = maxSessions;
     this.ids = ids;
   }
 
@@ -86,7 +95,7 @@ public final class SessionPool {
       // Sessions that were dropped meanwhile continue with the writes that they have.
       generation.sessions.stream().filter(it -> !it.isOver(nowNanos)).forEach(sessions::add);
     }
-    if (sessions.size() >= MAX_SESSIONS) {
+    if (sessions.size() >= maxSessions) {
       return null;
     }
     Session opened = new Session(ids.get(), nowNanos);

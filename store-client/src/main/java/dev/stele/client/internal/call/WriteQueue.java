@@ -241,7 +241,7 @@ public final class WriteQueue {
     }
     Request<?, ?, HelloResponse> hello =
         new Request<>(
-            rpcClient, HELLO, now + longestNanos, rpcClient.attemptNanos(), Runnable::run, null);
+            rpcClient, HELLO, now + longestNanos, rpcClient.stallNanos(), Runnable::run, null);
     helloCovers = lastNumber;
     helloInFlight = true;
     hello.whenComplete(this::answered);

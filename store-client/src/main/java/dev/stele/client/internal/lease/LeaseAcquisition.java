@@ -145,8 +145,8 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
             end(lease);
           } else if (failure != null) {
             completeExceptionally(ours ? leftBehind(lease, failure) : failure);
-          } else if (isEnough(ttlMillis, sent.lastNanos()) || renewals == MAX_RENEWALS) {
-            hold(lease, ttlMillis, sent.lastNanos());
+          } else if (isEnough(ttlMillis, sent.answeredNanos()) || renewals == MAX_RENEWALS) {
+            hold(lease, ttlMillis, sent.answeredNanos());
           } else {
             renew(lease, ours);
           }

@@ -101,7 +101,7 @@ final class LeaseRpc {
         false,
         message,
         (header, answer) -> grant(answer, sent),
-        sent::isRenewable);
+        sent);
   }
 
   private static AcquireLeaseRequest.Builder request(
@@ -124,8 +124,8 @@ final class LeaseRpc {
   }
 
   /**
-   * Renews a lease once. Returns the TTL in milliseconds, which counts from the sending of the last
-   * attempt.
+   * Renews a lease once. Returns the TTL in milliseconds, which counts from the sending of the
+   * answered attempt.
    */
   CompletableFuture<Long> renew(LeaseRef lease, SendTimes sent) {
     return rpcClient.call(
@@ -133,14 +133,13 @@ final class LeaseRpc {
             LeaseMethods.RENEW_LEASE,
             Route.LEADER,
             false,
-            header -> {
-              sent.note();
-              return RenewLeaseRequest.newBuilder()
-                  .setHeader(header)
-                  .setLease(Requests.lease(lease))
-                  .build();
-            },
-            (header, answer) -> answer.getTtlMillis()));
+            header ->
+                RenewLeaseRequest.newBuilder()
+                    .setHeader(header)
+                    .setLease(Requests.lease(lease))
+                    .build(),
+            (header, answer) -> answer.getTtlMillis(),
+            sent));
   }
 
   CompletableFuture<LeaseChange> release(LeaseRef lease) {

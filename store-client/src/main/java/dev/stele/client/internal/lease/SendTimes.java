@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.lease;
 
+import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 
-/**
- * Notes when the attempts of one request were sent. Thread-safe; there is one attempt at a time.
- */
-public final class SendTimes {
+/** Notes when the attempts of one request were sent. Thread-safe. */
+public final class SendTimes implements RpcCall.Timing {
   private final Scheduler scheduler;
   private final BooleanSupplier unwanted;
   private final BooleanSupplier renewable;
   private boolean any;
   private long firstNanos;
-  private long lastNanos;
+  private long answeredNanos;
 
   SendTimes(Scheduler scheduler) {
     this(scheduler, () -> false, () -> true);
@@ -24,7 +23,7 @@ public final class SendTimes {
    * Creates an empty record.
    *
    * @param unwanted whether the caller has stopped waiting for the result
-   * @param renewable see {@link #isRenewable}
+   * @param renewable see {@link #isReady}
    */
   SendTimes(Scheduler scheduler, BooleanSupplier unwanted, BooleanSupplier renewable) {
     this.scheduler = scheduler;
@@ -33,7 +32,8 @@ public final class SendTimes {
   }
 
   /** Whether the client could renew the lease at once. The request waits for that. */
-  public boolean isRenewable() {
+  @Override
+  public boolean isReady() {
     return renewable.getAsBoolean();
   }
 
@@ -47,21 +47,26 @@ public final class SendTimes {
     if (!any && unwanted.getAsBoolean()) {
       throw new CancellationException("the acquisition was cancelled");
     }
-    lastNanos = scheduler.nanoTime();
-    firstNanos = any ? firstNanos : lastNanos;
+    long now = scheduler.nanoTime();
+    firstNanos = any ? firstNanos : now;
     any = true;
-    return lastNanos;
+    return now;
+  }
+
+  @Override
+  public synchronized void answered(long sentNanos) {
+    answeredNanos = sentNanos;
   }
 
   /**
    * Returns a time before the lease was acquired. For a duplicate response, any attempt may have
-   * acquired it, so this is the send time of the first. Otherwise it is that of the last.
+   * acquired it, so this is the send time of the first. Otherwise it is that of the answered one.
    */
   public synchronized long sinceNanos(boolean duplicate) {
-    return duplicate ? firstNanos : lastNanos;
+    return duplicate ? firstNanos : answeredNanos;
   }
 
-  synchronized long lastNanos() {
-    return lastNanos;
+  synchronized long answeredNanos() {
+    return answeredNanos;
   }
 }

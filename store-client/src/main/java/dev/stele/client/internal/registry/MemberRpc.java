@@ -66,7 +66,7 @@ final class MemberRpc {
               incarnation.accept(answer.getIncarnation());
               return grant(answer, sent);
             },
-            sent::isRenewable));
+            sent));
   }
 
   private static Grant grant(RegisterMemberResponse answer, SendTimes sent) {

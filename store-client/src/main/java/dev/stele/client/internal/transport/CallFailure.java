@@ -68,7 +68,8 @@ public record CallFailure(
     return new CallFailure(exception, false, true, "", 0);
   }
 
-  static CallFailure elsewhere(SteleException exception) {
+  /** A failure of the endpoint, after which another one may help. */
+  public static CallFailure elsewhere(SteleException exception) {
     return new CallFailure(exception, true, true, "", 0);
   }
 

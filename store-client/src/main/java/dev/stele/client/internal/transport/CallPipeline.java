@@ -69,6 +69,11 @@ public final class CallPipeline {
   /** A node ends a stream without calls within this time. */
   private static final long GOODBYE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+  /** Asks the node for empty batches while a request arrives slowly. */
+  private static final Metadata.Key<String> PROGRESS =
+      Metadata.Key.of("stele-progress", Metadata.ASCII_STRING_MARSHALLER);
+
+  private final Runnable uploadProgressed;
   private final Supplier<ClientCall<CallBatch, AnswerBatch>> opener;
   private final TransportThread loop;
   private final Scheduler scheduler;
@@ -93,11 +98,14 @@ public final class CallPipeline {
    * A pipeline without a stream.
    *
    * @param opener makes calls of the method {@code Exchange}
+   * @param uploadProgressed runs when the node reports that it is receiving a request
    */
   public CallPipeline(
       Supplier<ClientCall<CallBatch, AnswerBatch>> opener,
       TransportThread loop,
-      Scheduler scheduler) {
+      Scheduler scheduler,
+      Runnable uploadProgressed) {
+    this.uploadProgressed = uploadProgressed;
     this.opener = opener;
     this.loop = loop;
     this.scheduler = scheduler;
@@ -112,7 +120,7 @@ public final class CallPipeline {
           "this client already has the maximum of "
               + MAX_CALLS
               + " calls in flight to one endpoint";
-      call.failed(
+      call.fail(
           CallFailure.last(new LimitExceededException(Reason.OVERLOADED, message, null, null)));
       return;
     }
@@ -283,7 +291,7 @@ public final class CallPipeline {
     }
     if (bytes > CALL_MAX_BYTES) {
       ended(call);
-      call.failed(
+      call.fail(
           CallFailure.last(
               new InvalidRequestException(
                   Reason.INVALID_FIELD,
@@ -422,6 +430,10 @@ public final class CallPipeline {
 
   private void answered(Exchange from, AnswerBatch batch) {
     from.served = true;
+    if (batch.getAnswersCount() == 0) {
+      uploadProgressed.run();
+      return;
+    }
     ResponseHeader shared = batch.getHeader();
     for (PipelineAnswer answer : batch.getAnswersList()) {
       OutgoingCall<?, ?> call = outstanding.remove(answer.getId());
@@ -484,7 +496,9 @@ public final class CallPipeline {
     }
 
     void start() {
-      call.start(this, new Metadata());
+      Metadata headers = new Metadata();
+      headers.put(PROGRESS, "1");
+      call.start(this, headers);
       call.request(AHEAD);
     }
 

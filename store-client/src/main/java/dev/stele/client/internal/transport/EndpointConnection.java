@@ -15,8 +15,11 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,12 +47,23 @@ public final class EndpointConnection {
   /** A busy connection records its progress only this often, to keep shared writes rare. */
   private static final long COARSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+  /** A waiting call occupies an HTTP/2 stream, and proxies allow as few as 100 per connection. */
+  private static final int WAITS_PER_CONNECTION = 64;
+
+  /** The last of these connections takes any number of waiting calls. */
+  private static final int MAX_OVERFLOW_CONNECTIONS = 16;
+
   private final String address;
   private final ChannelFactory factory;
   private final Scheduler scheduler;
   private final AtomicInteger failures = new AtomicInteger();
   private volatile long backsOffUntilNanos;
   private volatile @Nullable Open open;
+
+  private final AtomicInteger waits = new AtomicInteger();
+
+  /** Carries the waiting calls for which this connection has no capacity. */
+  private volatile @Nullable EndpointConnection overflow;
 
   private volatile boolean closed;
 
@@ -68,7 +82,11 @@ public final class EndpointConnection {
    * @param earlier the previous connection, whose last calls may still be in flight
    */
   private record Open(
-      ManagedChannel channel, CallPipeline together, int identity, @Nullable Open earlier) {}
+      ManagedChannel channel,
+      CallPipeline together,
+      StallDetector stalls,
+      int identity,
+      @Nullable Open earlier) {}
 
   EndpointConnection(String address, ChannelFactory factory, Scheduler scheduler) {
     this.address = address;
@@ -139,20 +157,48 @@ public final class EndpointConnection {
     return channel.newCall(method, options);
   }
 
-  /** Sends a call: together with others if its method allows it, otherwise alone. */
-  public <Q, A> void send(OutgoingCall<Q, A> call, long timeoutNanos) {
+  /**
+   * Sends a call: together with others if its method allows it, otherwise alone.
+   *
+   * @param stallNanos the time without progress until {@link OutgoingCall#stalled}
+   */
+  public <Q, A> void send(OutgoingCall<Q, A> call, long timeoutNanos, long stallNanos) {
     call.sentBy = this;
     call.identity = factory.identity();
+    Open there = open();
+    if (stallNanos < timeoutNanos) {
+      there.stalls.add(call, stallNanos);
+    }
     if (call.codec != null) {
-      CallPipeline pipeline = open().together;
-      call.pipeline = pipeline;
-      pipeline.send(call, scheduler.nanoTime() + timeoutNanos);
+      call.pipeline = there.together;
+      there.together.send(call, scheduler.nanoTime() + timeoutNanos);
     } else {
-      call.single = new SingleCall<>(call).start(timeoutNanos);
+      EndpointConnection carrier = call.waits() ? reserveWait(MAX_OVERFLOW_CONNECTIONS) : this;
+      call.single = carrier.new SingleCall<>(call).start(timeoutNanos);
     }
     // Set this last: sending on a cancelled gRPC call throws. The code that cancels a request
     // checks again after this.
     call.started = true;
+  }
+
+  private EndpointConnection reserveWait(int overflowsLeft) {
+    if (waits.incrementAndGet() <= WAITS_PER_CONNECTION || overflowsLeft == 0) {
+      return this;
+    }
+    waits.decrementAndGet();
+    return overflow().reserveWait(overflowsLeft - 1);
+  }
+
+  private synchronized EndpointConnection overflow() {
+    EndpointConnection next = overflow;
+    if (next == null) {
+      next = new EndpointConnection(address, factory, scheduler);
+      overflow = next;
+      if (closed) {
+        next.closed = true;
+      }
+    }
+    return next;
   }
 
   /** Cancels a call. Does nothing before the call is sent. */
@@ -198,8 +244,16 @@ public final class EndpointConnection {
   public void unserved(long sinceNanos, long limitNanos) {
     Open there = open;
     if (there != null && isDueForReconnect(there.channel.getState(false), sinceNanos, limitNanos)) {
-      there.channel.enterIdle();
+      forEachChannel(ManagedChannel::enterIdle);
       there.together.rotate();
+    }
+  }
+
+  private void forEachChannel(Consumer<ManagedChannel> action) {
+    for (EndpointConnection each = this; each != null; each = each.overflow) {
+      for (Open there = each.open; there != null; there = there.earlier) {
+        action.accept(there.channel);
+      }
     }
   }
 
@@ -292,7 +346,8 @@ public final class EndpointConnection {
       ManagedChannel channel = connection.channel();
       TransportThread loop = connection.loop();
       Open before = there == null ? null : retired(there);
-      there = new Open(channel, pipeline(channel, loop), identity, before);
+      StallDetector stalls = new StallDetector(loop, scheduler);
+      there = new Open(channel, pipeline(channel, loop, stalls), stalls, identity, before);
       open = there;
     }
     return there;
@@ -308,28 +363,33 @@ public final class EndpointConnection {
     }
     there.together.finish();
     there.channel.shutdown();
-    return new Open(there.channel, there.together, there.identity, null);
+    return new Open(there.channel, there.together, there.stalls, there.identity, null);
   }
 
-  private CallPipeline pipeline(ManagedChannel channel, TransportThread loop) {
+  private CallPipeline pipeline(
+      ManagedChannel channel, TransportThread loop, StallDetector stalls) {
+    CallOptions options = CallOptions.DEFAULT.withStreamTracerFactory(stalls);
     return new CallPipeline(
-        () -> newCall(channel, PipelineGrpc.getExchangeMethod(), CallOptions.DEFAULT),
+        () -> newCall(channel, PipelineGrpc.getExchangeMethod(), options),
         loop,
-        scheduler);
+        scheduler,
+        stalls::progressed);
   }
 
   /** Ends all calls and starts to close the connection. */
   void shutdown() {
-    closed = true;
-    for (Open there = open; there != null; there = there.earlier) {
-      there.channel.shutdownNow();
+    for (EndpointConnection each = this; each != null; each = each.overflow) {
+      each.closed = true;
     }
+    forEachChannel(ManagedChannel::shutdownNow);
   }
 
   /** Waits until the connection is closed. */
   void awaitTermination(long timeoutNanos) throws InterruptedException {
-    for (Open there = open; there != null; there = there.earlier) {
-      there.channel.awaitTermination(timeoutNanos, TimeUnit.NANOSECONDS);
+    List<ManagedChannel> channels = new ArrayList<>();
+    forEachChannel(channels::add);
+    for (ManagedChannel channel : channels) {
+      channel.awaitTermination(timeoutNanos, TimeUnit.NANOSECONDS);
     }
   }
 
@@ -350,7 +410,9 @@ public final class EndpointConnection {
 
     ClientCall<Q, A> start(long timeoutNanos) {
       CallOptions options =
-          CallOptions.DEFAULT.withDeadlineAfter(timeoutNanos, TimeUnit.NANOSECONDS);
+          CallOptions.DEFAULT
+              .withDeadlineAfter(timeoutNanos, TimeUnit.NANOSECONDS)
+              .withStreamTracerFactory(open().stalls);
       if (call.changes) {
         options = options.withStreamTracerFactory(new SentTracerFactory());
       }
@@ -369,10 +431,13 @@ public final class EndpointConnection {
 
     @Override
     public void onClose(Status status, Metadata trailers) {
+      if (call.waits()) {
+        waits.decrementAndGet();
+      }
       try {
         A received = answer;
         if (status.isOk() && received != null) {
-          call.answered(ResponseHeader.getDefaultInstance(), received);
+          call.succeed(ResponseHeader.getDefaultInstance(), received);
         } else {
           Status failure =
               status.isOk()

@@ -35,6 +35,9 @@ public abstract class OutgoingCall<Q, A> {
   // Set before the call is sent.
   @Nullable EndpointConnection sentBy;
   int identity;
+  @Nullable StallDetector stalls;
+  long stallNanos;
+  long sentNanos;
 
   // Owned by the pipeline: the next call in its SubmitQueue.
   @Nullable OutgoingCall<?, ?> next;
@@ -98,6 +101,14 @@ public abstract class OutgoingCall<Q, A> {
   /** There is no answer. */
   protected abstract void failed(CallFailure failure);
 
+  /** The call has made no progress for its stall timeout. It stays in flight. */
+  protected void stalled() {}
+
+  /** Whether the node may hold the call for long, as it does while a lease is taken. */
+  protected boolean waits() {
+    return false;
+  }
+
   /** A bug: this client's own code threw an exception. */
   protected abstract void threw(Throwable fault);
 
@@ -110,7 +121,7 @@ public abstract class OutgoingCall<Q, A> {
   final void received(ResponseHeader shared, PipelineAnswer answer) {
     OutcomeCase outcome = answer.getOutcomeCase();
     if (outcome == codec().outcome()) {
-      answered(shared, codec().answer().apply(answer));
+      succeed(shared, codec().answer().apply(answer));
     } else if (outcome == OutcomeCase.REFUSED) {
       fail(Parser.read(answer.getRefused(), changes, endpoint));
     } else {
@@ -119,8 +130,18 @@ public abstract class OutgoingCall<Q, A> {
     }
   }
 
+  final void succeed(ResponseHeader shared, A answer) {
+    if (stalls != null) {
+      stalls.remove(this, true);
+    }
+    answered(shared, answer);
+  }
+
   /** A refused call has changed nothing, so it may be made again with newer credentials. */
-  private void fail(CallFailure failure) {
+  final void fail(CallFailure failure) {
+    if (stalls != null) {
+      stalls.remove(this, false);
+    }
     boolean again = sentBy != null && sentBy.hasReplaced(identity, failure);
     failed(again ? new CallFailure(failure.exception(), true, false, "", 0) : failure);
   }

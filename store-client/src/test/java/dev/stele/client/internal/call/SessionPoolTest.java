@@ -22,7 +22,7 @@ final class SessionPoolTest {
   private static final long LATER = Session.RENEW_NANOS;
 
   private final EpochTracker history = new EpochTracker();
-  private final SessionPool pool = new SessionPool(new SessionIds());
+  private final SessionPool pool = new SessionPool(new SessionIds(), SessionPool.MAX_SESSIONS);
 
   @Test
   void headerCarriesSessionSequenceAndStoreTime() {
@@ -111,7 +111,7 @@ final class SessionPoolTest {
     assertThat(pool.take(known, LATER).header().getSession().getId()).isEqualTo(id);
     pool.leave(busy);
 
-    SessionPool idle = new SessionPool(new SessionIds());
+    SessionPool idle = new SessionPool(new SessionIds(), SessionPool.MAX_SESSIONS);
     SessionSequence first = idle.take(known, 0);
     idle.leave(first);
     SessionSequence next = idle.take(known, LATER);

@@ -37,7 +37,7 @@ final class CallPipelineTest {
   private final List<ScriptedExchange> streams = new ArrayList<>();
   private boolean ready = true;
   private Supplier<ScriptedExchange> opened = ScriptedExchange::new;
-  private final CallPipeline pipe = new CallPipeline(this::open, loop, loop);
+  private final CallPipeline pipe = new CallPipeline(this::open, loop, loop, () -> {});
 
   private ScriptedExchange open() {
     ScriptedExchange stream = opened.get();
