@@ -122,6 +122,9 @@
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-framework.version>6.2.19</spring-framework.version>
     <spring-boot-4.version>4.1.3</spring-boot-4.version>
+    <spring-integration.version>6.5.10</spring-integration.version>
+    <shedlock.version>6.10.0</shedlock.version>
+    <shedlock-7.version>7.9.0</shedlock-7.version>
     <picocli.version>4.7.7</picocli.version>
     <jspecify.version>1.0.1</jspecify.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>

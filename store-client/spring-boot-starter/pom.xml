@@ -36,6 +36,18 @@
 
     <!-- Used if the application has them. -->
     <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
+      <version>${shedlock.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.integration</groupId>
+      <artifactId>spring-integration-core</artifactId>
+      <version>${spring-integration.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
       <optional>true</optional>
@@ -179,6 +191,8 @@
             <spring-boot.version>${spring-boot.version}</spring-boot.version>
             <spring-boot-4.version>${spring-boot-4.version}</spring-boot-4.version>
             <older-spring-boot.version>${older-spring-boot.version}</older-spring-boot.version>
+            <shedlock.version>${shedlock.version}</shedlock.version>
+            <shedlock-7.version>${shedlock-7.version}</shedlock-7.version>
             <local.repository>${settings.localRepository}</local.repository>
           </systemPropertyVariables>
         </configuration>

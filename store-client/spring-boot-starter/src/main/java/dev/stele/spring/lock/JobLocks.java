@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.lock;
+
+import dev.stele.client.Compare;
+import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
+import dev.stele.client.Facts;
+import dev.stele.client.FencedLock;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Operation;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.Kinds;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import net.javacrumbs.shedlock.support.LockException;
+import org.springframework.util.ConcurrentLruCache;
+
+/**
+ * The ShedLock locks of one namespace. They are facts, because a lease's TTL is between 500 ms and
+ * a day, and cannot change. Every change is a read and a compare-and-swap, so it is safe to repeat.
+ * Thread-safe.
+ */
+final class JobLocks {
+  static final FactKind<String> KIND = Kinds.json("shedlock");
+  private static final int MAX_OBSERVED_LOCKS = 1_024;
+
+  private final Facts facts;
+  private final String prefix;
+  private final FactKey<String> clock;
+  private final LongSupplier nanoTime;
+  private final ConcurrentLruCache<Fact<String>, Long> firstSeenNanos;
+
+  JobLocks(Facts facts, String namespace, LongSupplier nanoTime) {
+    if (!namespace.matches("[A-Za-z0-9][\\w.-]{0,62}")) {
+      throw new IllegalArgumentException(
+          "the ShedLock namespace must be a letter or digit, followed by up to 62 letters, digits,"
+              + " '.', '_' or '-', but is '"
+              + namespace
+              + "'");
+    }
+    this.facts = facts;
+    this.prefix = namespace + "/locks/";
+    this.clock = FactKey.of(KIND, namespace + "/clock");
+    this.nanoTime = nanoTime;
+    this.firstSeenNanos =
+        new ConcurrentLruCache<>(MAX_OBSERVED_LOCKS, fact -> nanoTime.getAsLong());
+  }
+
+  /** Maps the whole key, so that it fits whatever the name's length. */
+  FactKey<String> key(String name) {
+    return FactKey.parse(KIND, FencedLock.leaseName(KIND.name() + "/" + prefix + name));
+  }
+
+  boolean acquire(FactKey<String> key, String holder, long forMillis) {
+    Operation put = Operation.put(key, new JobLock(holder, JobLock.THIS_WRITE, forMillis).json());
+    while (true) {
+      try {
+        Optional<Fact<String>> held = await(facts.get(key)).fact();
+        if (held.isPresent() && !isExpired(held.get())) {
+          return false;
+        }
+        if (commit(held.map(JobLocks::unchanged).orElse(Compare.absent(key)), put)) {
+          return true;
+        }
+      } catch (SteleException e) {
+        if (e.reason() != Reason.UNKNOWN_KIND) {
+          throw e;
+        }
+        await(facts.declare(KIND, KindPolicy.json()));
+      }
+    }
+  }
+
+  /** Returns false if the lock has expired or is another's. */
+  boolean extend(FactKey<String> key, String holder, long forMillis) {
+    Operation put = Operation.put(key, new JobLock(holder, JobLock.THIS_WRITE, forMillis).json());
+    while (true) {
+      Optional<Fact<String>> own = own(key, holder);
+      if (own.isEmpty() || isExpired(own.get())) {
+        return false;
+      }
+      if (commit(unchanged(own.get()), put)) {
+        return true;
+      }
+    }
+  }
+
+  /** Ends the lock that long after its start. Returns false if it is gone or another's. */
+  boolean release(FactKey<String> key, String holder, long afterMillis) {
+    while (true) {
+      Optional<Fact<String>> own = own(key, holder);
+      if (own.isEmpty()) {
+        return false;
+      }
+      JobLock rest = new JobLock(holder, parse(own.get()).sinceMillis(), afterMillis);
+      Operation end = afterMillis == 0 ? Operation.delete(key) : Operation.put(key, rest.json());
+      if (commit(unchanged(own.get()), end)) {
+        return true;
+      }
+    }
+  }
+
+  /** Without this, a name that is never used again would keep its fact. */
+  void deleteExpired() {
+    long nowMillis = nowMillis();
+    List<Fact<String>> expired = new ArrayList<>();
+    await(
+        facts.forEach(
+            KIND,
+            prefix,
+            ListOptions.defaults(),
+            fact ->
+                JobLock.of(fact)
+                    .filter(lock -> lock.isExpiredAt(nowMillis))
+                    .ifPresent(lock -> expired.add(fact))));
+    expired.forEach(fact -> commit(unchanged(fact), Operation.delete(fact.key())));
+  }
+
+  private Optional<Fact<String>> own(FactKey<String> key, String holder) {
+    return await(facts.get(key)).fact().filter(fact -> parse(fact).holder().equals(holder));
+  }
+
+  /**
+   * The cluster's wall clock stands still after it was set back. A lock that this process has seen
+   * unchanged for its whole duration, plus 0.1% for drift, has expired all the same.
+   */
+  private boolean isExpired(Fact<String> fact) {
+    JobLock lock = parse(fact);
+    long seenAtNanos = firstSeenNanos.get(fact);
+    long seenMillis = TimeUnit.NANOSECONDS.toMillis(nanoTime.getAsLong() - seenAtNanos);
+    return seenMillis - seenMillis / 1_000 > lock.forMillis() || lock.isExpiredAt(nowMillis());
+  }
+
+  /** Only a write reads the cluster's wall clock. */
+  private long nowMillis() {
+    return await(facts.txn().then(Operation.put(clock, "{}"), Operation.get(clock)).commit())
+        .got(1, clock)
+        .orElseThrow()
+        .timeMillis();
+  }
+
+  private boolean commit(Compare condition, Operation change) {
+    return await(facts.txn().when(condition).then(change).commit()).succeeded();
+  }
+
+  private static Compare unchanged(Fact<String> fact) {
+    return Compare.modRevision(fact.key(), Compare.Relation.EQUAL, fact.modRevision());
+  }
+
+  private static JobLock parse(Fact<String> fact) {
+    return JobLock.of(fact)
+        .orElseThrow(
+            () ->
+                new LockException(
+                    fact.key().text() + " is not a lock; delete it once its job is not running"));
+  }
+
+  /** Ignores interrupts, so that an interrupted job can unlock. The request timeout applies. */
+  private static <T> T await(CompletableFuture<T> request) {
+    try {
+      return request.join();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof RuntimeException cause ? cause : e;
+    }
+  }
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.lock;
+
+import dev.stele.client.ConnectionStatus;
+import dev.stele.client.FactKey;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.LimitExceededException;
+import dev.stele.client.error.RefusedException;
+import dev.stele.client.error.SteleException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
+import net.javacrumbs.shedlock.support.Utils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
+
+/**
+ * A lock provider for ShedLock 6 and 7. Durations count on the cluster's wall clock from the write
+ * that acquired or extended the lock. The application's wall clock plays no part.
+ *
+ * <p>A lock ends only when its job unlocks it or after {@code lockAtMostFor}. Closing the client
+ * releases nothing, because the job may still be running. The provider itself needs no closing.
+ * Thread-safe.
+ */
+public final class SteleLockProvider implements ExtensibleLockProvider {
+  static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(1);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+  private static final Logger LOG = LoggerFactory.getLogger(SteleLockProvider.class);
+
+  private final String host = Utils.getHostname().replaceAll("[^\\w.-]", "_");
+  private final StoreClient store;
+  private final JobLocks locks;
+  private final LongSupplier nanoTime;
+  private final AtomicLong nextCleanupNanos;
+  private final ScheduledThreadPoolExecutor background;
+
+  /**
+   * Creates a provider without contacting the store.
+   *
+   * @param namespace providers with the same namespace share their locks
+   * @throws IllegalArgumentException unless the namespace is a letter or digit, followed by up to
+   *     62 letters, digits, dots, underscores or hyphens
+   */
+  public SteleLockProvider(StoreClient store, String namespace) {
+    this(store, namespace, System::nanoTime);
+  }
+
+  SteleLockProvider(StoreClient store, String namespace, LongSupplier nanoTime) {
+    this.store = store;
+    this.locks = new JobLocks(store.facts(), namespace, nanoTime);
+    this.nanoTime = nanoTime;
+    this.nextCleanupNanos = new AtomicLong(nanoTime.getAsLong());
+    CustomizableThreadFactory threads = new CustomizableThreadFactory("stele-shedlock-");
+    threads.setDaemon(true);
+    background = new ScheduledThreadPoolExecutor(0, threads);
+  }
+
+  /**
+   * Acquires a lock without waiting for it.
+   *
+   * @return empty only if the lock is held
+   * @throws LockException if the store is unreachable or refuses the request
+   */
+  @Override
+  public Optional<SimpleLock> lock(LockConfiguration configuration) {
+    Held lock = new Held(configuration, host + "/" + UUID.randomUUID());
+    try {
+      if (!locks.acquire(lock.key, lock.holder, millis(configuration.getLockAtMostFor()))) {
+        return Optional.empty();
+      }
+    } catch (SteleException e) {
+      if (e.mayHaveHappened()) {
+        // The job will not run, so its lock must not block the other instances.
+        lock.releaseLater(0);
+      }
+      throw lock.failure("acquire", e);
+    }
+    long now = nanoTime.getAsLong();
+    long due = nextCleanupNanos.get();
+    if (now - due >= 0 && nextCleanupNanos.compareAndSet(due, now + CLEANUP_INTERVAL.toNanos())) {
+      background.execute(this::cleanUp);
+    }
+    return Optional.of(lock);
+  }
+
+  private void cleanUp() {
+    try {
+      locks.deleteExpired();
+    } catch (RuntimeException e) {
+      if (!isClosed()) {
+        LOG.warn("cannot delete expired ShedLock locks, and will try again: {}", e.getMessage());
+      }
+    }
+  }
+
+  private static boolean isTemporary(RuntimeException failure) {
+    return failure instanceof SteleException e
+        && (!(e instanceof RefusedException) || e instanceof LimitExceededException);
+  }
+
+  private boolean isClosed() {
+    return store.connectionStatus().join().state() == ConnectionStatus.State.CLOSED;
+  }
+
+  /** Rounds up, so that no lock is shorter than requested. */
+  private static long millis(Duration duration) {
+    if (duration.compareTo(Duration.ofMillis(JobLock.MAX_MILLIS)) >= 0) {
+      return JobLock.MAX_MILLIS;
+    }
+    return duration.isNegative() ? 0 : duration.plusNanos(999_999).toMillis();
+  }
+
+  private final class Held extends AbstractSimpleLock {
+    private final FactKey<String> key;
+    private final String holder;
+
+    Held(LockConfiguration configuration, String holder) {
+      super(configuration);
+      this.key = locks.key(configuration.getName());
+      this.holder = holder;
+    }
+
+    @Override
+    protected Optional<SimpleLock> doExtend(LockConfiguration next) {
+      try {
+        return locks.extend(key, holder, millis(next.getLockAtMostFor()))
+            ? Optional.of(new Held(next, holder))
+            : Optional.empty();
+      } catch (SteleException e) {
+        // KeepAliveLockProvider drops the exception, and stops extending.
+        LOG.warn("cannot extend the lock {}: {}", key.text(), e.getMessage());
+        throw failure("extend", e);
+      }
+    }
+
+    @Override
+    protected void doUnlock() {
+      long afterMillis = millis(lockConfiguration.getLockAtLeastFor());
+      try {
+        if (!locks.release(key, holder, afterMillis)) {
+          LOG.warn(
+              "the lock {} ended before its job, so another run may have overlapped; raise"
+                  + " lockAtMostFor, which is {}",
+              key.text(),
+              lockConfiguration.getLockAtMostFor());
+        }
+      } catch (SteleException e) {
+        if (!isTemporary(e)) {
+          throw failure("release", e);
+        }
+        LOG.warn(
+            "cannot release the lock {}, and will retry while the client is open: {}",
+            key.text(),
+            e.getMessage());
+        releaseLater(afterMillis);
+      }
+    }
+
+    /** Few of these can be pending: during an outage, new attempts fail at their first read. */
+    @SuppressWarnings("FutureReturnValueIgnored") // the task handles its failures
+    void releaseLater(long afterMillis) {
+      Runnable attempt =
+          () -> {
+            try {
+              locks.release(key, holder, afterMillis);
+            } catch (RuntimeException e) {
+              if (isTemporary(e) && !isClosed()) {
+                releaseLater(afterMillis);
+              } else {
+                LOG.warn("the lock {} may stay until it expires: {}", key.text(), e.getMessage());
+              }
+            }
+          };
+      background.schedule(attempt, RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    LockException failure(String action, SteleException cause) {
+      return new LockException(
+          "cannot " + action + " the lock " + key.text() + ": " + cause.getMessage(), cause);
+    }
+  }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.lock;
+
+import static java.time.Duration.ZERO;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.client.StoreClient;
+import dev.stele.server.testing.StoreExtension;
+import dev.stele.spring.SteleAutoConfiguration;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.FilteredClassLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.integration.support.locks.DefaultLockRegistry;
+import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+
+@Tag("integration")
+final class SteleLockAutoConfigurationIT {
+  @RegisterExtension private static final StoreExtension STORE = StoreExtension.nodes(1).build();
+  private static final String SHEDLOCK = "net.javacrumbs";
+  private static final String INTEGRATION = "org.springframework.integration";
+
+  private final ApplicationContextRunner runner =
+      new ApplicationContextRunner()
+          .withPropertyValues("stele.endpoints=" + STORE.endpoints(), "stele.request-timeout=60s")
+          .withConfiguration(
+              AutoConfigurations.of(
+                  SteleAutoConfiguration.class, SteleLockAutoConfiguration.class));
+  private final ApplicationContextRunner enabled =
+      runner.withPropertyValues("stele.shedlock.enabled=true", "stele.lock-registry.enabled=true");
+
+  @Test
+  void createsNoBeanUnlessAskedOrIfTheApplicationHasItsOwn() {
+    for (ApplicationContextRunner application :
+        List.of(
+            runner,
+            runner.withClassLoader(new FilteredClassLoader(SHEDLOCK, INTEGRATION)),
+            enabled.withPropertyValues("stele.enabled=false"),
+            enabled
+                .withBean(LockProvider.class, () -> job -> Optional.empty())
+                .withBean(DefaultLockRegistry.class, () -> new DefaultLockRegistry()))) {
+      application.run(
+          context ->
+              assertThat(context)
+                  .doesNotHaveBean(SteleLockProvider.class)
+                  .doesNotHaveBean(SteleLockRegistry.class));
+    }
+  }
+
+  @Test
+  void aMissingLibraryOrAnInvalidPropertyFailsTheStart() {
+    assertFails(enabled.withClassLoader(new FilteredClassLoader(SHEDLOCK)), "shedlock-spring");
+    assertFails(
+        enabled.withClassLoader(new FilteredClassLoader(INTEGRATION)), "spring-integration-core");
+    assertFails(enabled.withPropertyValues("stele.shedlock.namespace=a/b"), "namespace must be");
+    assertFails(enabled.withPropertyValues("stele.shedlock.table=a"), "stele.shedlock.table");
+    assertFails(enabled.withPropertyValues("stele.lock-registry.ttl=1ms"), "ttl must be");
+  }
+
+  @Test
+  void theRegistryUsesItsProperties() {
+    enabled
+        .withPropertyValues("stele.lock-registry.prefix=shop/", "stele.lock-registry.ttl=1m")
+        .run(
+            context -> {
+              assertThat(context.getBean(LockRegistry.class).obtain("a").tryLock()).isTrue();
+              assertThat(context.getBean(StoreClient.class).lock("shop/a").lease().ttl())
+                  .hasMinutes(1);
+            });
+  }
+
+  @Test
+  void aJobThatEndsWhileItsSchedulerClosesCanUnlock() {
+    LockConfiguration job = new LockConfiguration(Instant.EPOCH, "job", Duration.ofDays(1), ZERO);
+    AtomicReference<SimpleLock> running = new AtomicReference<>();
+    @SuppressWarnings("serial") // never serialized
+    ThreadPoolTaskScheduler scheduler =
+        new ThreadPoolTaskScheduler() {
+          @Override
+          public void destroy() {
+            running.get().unlock();
+            super.destroy();
+          }
+        };
+    enabled
+        .withBean(ThreadPoolTaskScheduler.class, () -> scheduler)
+        .run(context -> running.set(context.getBean(LockProvider.class).lock(job).orElseThrow()));
+    enabled.run(context -> assertThat(context.getBean(LockProvider.class).lock(job)).isPresent());
+  }
+
+  private static void assertFails(ApplicationContextRunner application, String message) {
+    application.run(context -> assertThat(context).getFailure().hasStackTraceContaining(message));
+  }
+}
