@@ -2,9 +2,11 @@
 package dev.stele.client.internal.codec;
 
 import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.time.Month;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -22,6 +24,7 @@ import java.util.stream.IntStream;
 record Jackson(String databind, ClassLoader loader) {
   static final String V2 = "com.fasterxml.jackson.databind";
   static final String V3 = "tools.jackson.databind";
+  private static final String SORT_MAPS = "ORDER_MAP_ENTRIES_BY_KEYS";
 
   /**
    * With these, both versions write the same bytes for equal values, and read what older and newer
@@ -35,7 +38,8 @@ record Jackson(String databind, ClassLoader loader) {
           Map.entry("FAIL_ON_UNKNOWN_PROPERTIES", false),
           Map.entry("FAIL_ON_NULL_FOR_PRIMITIVES", false),
           Map.entry("FAIL_ON_TRAILING_TOKENS", true),
-          Map.entry("ORDER_MAP_ENTRIES_BY_KEYS", true),
+          Map.entry(SORT_MAPS, true),
+          Map.entry("FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY", true),
           Map.entry("SORT_PROPERTIES_ALPHABETICALLY", true),
           Map.entry("SORT_CREATOR_PROPERTIES_FIRST", false),
           Map.entry("WRITE_DATES_AS_TIMESTAMPS", false),
@@ -55,9 +59,26 @@ record Jackson(String databind, ClassLoader loader) {
           "cfg.DateTimeFeature");
 
   /** A configured mapper. Thread-safe. */
-  record Mapper(Object mapper, Method writer, Method reader) {
+  record Mapper(
+      Object mapper, Object unsorted, Method writer, Method unsortedWriter, Method reader) {
     byte[] write(Object value) throws ReflectiveOperationException {
-      return (byte[]) writer.invoke(mapper, value);
+      try {
+        return (byte[]) writer.invoke(mapper, value);
+      } catch (InvocationTargetException e) {
+        // Jackson cannot sort keys such as Locale, so sort their texts. Other failures recur here.
+        byte[] json = (byte[]) unsortedWriter.invoke(unsorted, value);
+        byte[] sorted = (byte[]) writer.invoke(mapper, read(json, Object.class));
+        // Sorting must not respell a number: a BigDecimal would change its scale.
+        return Arrays.equals(histogram(json), histogram(sorted)) ? sorted : json;
+      }
+    }
+
+    private static int[] histogram(byte[] bytes) {
+      int[] counts = new int[256];
+      for (byte one : bytes) {
+        counts[Byte.toUnsignedInt(one)]++;
+      }
+      return counts;
     }
 
     <T> T read(byte[] bytes, Class<T> type) throws ReflectiveOperationException {
@@ -92,9 +113,13 @@ record Jackson(String databind, ClassLoader loader) {
     if (omitsNulls) {
       omitNulls(builder);
     }
+    Object mapper = call(builder, "build");
+    Object sorting = type("SerializationFeature").getField(SORT_MAPS).get(null);
     return new Mapper(
-        call(builder, "build"),
+        mapper,
+        call(call(mapper, "writer"), "without", sorting),
         mapperType.getMethod("writeValueAsBytes", Object.class),
+        type("ObjectWriter").getMethod("writeValueAsBytes", Object.class),
         mapperType.getMethod("readValue", byte[].class, Class.class));
   }
 

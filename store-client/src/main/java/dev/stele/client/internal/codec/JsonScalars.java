@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 final class JsonScalars {
   private static final Pattern INTEGER = Pattern.compile("-?\\d+");
 
+  /** A decimal such as 19.90, whose last zero a double would drop. */
+  private static final Pattern PADDED = Pattern.compile("-?\\d+\\.\\d+0([eE].*)?");
+
   /** Expanding a larger exponent would take unbounded memory. */
   private static final int MAX_EXPONENT = 400;
 
@@ -35,7 +38,13 @@ final class JsonScalars {
       return rounded;
     }
     BigDecimal exact = new BigDecimal(text);
-    return Double.isFinite(rounded) && BigDecimal.valueOf(rounded).equals(exact) ? rounded : exact;
+    if (!Double.isFinite(rounded)) {
+      return exact;
+    }
+    BigDecimal kept = BigDecimal.valueOf(rounded);
+    // Java writes 0.0001 as 1.0E-4, so the scales can differ although no digit is lost.
+    boolean same = PADDED.matcher(text).matches() ? kept.equals(exact) : kept.compareTo(exact) == 0;
+    return same ? rounded : exact;
   }
 
   /** By default, Jackson 2 writes the name, and Jackson 3 a number from 1 to 12. */

@@ -61,8 +61,8 @@ final class LosslessJson<T> {
     return path == null
         ? null
         : path
-            + " would be read back with another value. Give it a getter and its exact type, or"
-            + " exclude it with transient or @JsonIgnore";
+            + " would be read back with another value. Give it a getter and its exact type,"
+            + " store it as a String, or exclude it with transient or @JsonIgnore";
   }
 
   T decode(byte[] bytes) throws ReflectiveOperationException {

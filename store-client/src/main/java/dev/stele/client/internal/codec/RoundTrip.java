@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -92,6 +93,9 @@ final class RoundTrip {
     if (value instanceof Optional<?> one && copy instanceof Optional<?> other) {
       return difference(path, one.orElse(null), other.orElse(null));
     }
+    if (value instanceof AtomicReference<?> one && copy instanceof AtomicReference<?> other) {
+      return difference(path, one.get(), other.get());
+    }
     if (value instanceof Map<?, ?> one && copy instanceof Map<?, ?> other) {
       return inMap(path, one, other);
     }
@@ -117,19 +121,14 @@ final class RoundTrip {
   }
 
   private boolean isSameInLibrary(Object value, Object copy) throws ReflectiveOperationException {
-    // An untyped Long may come back as an Integer, but an Instant not as a String.
-    boolean related =
-        !(copy instanceof String) || value instanceof CharSequence || value instanceof Character;
-    // Its JSON has only milliseconds. The module java.sql may be absent.
-    boolean truncated =
-        value.getClass() == copy.getClass()
-            && value.getClass().getName().equals("java.sql.Timestamp");
+    if (!LibraryValues.mayBeSame(value, copy)) {
+      return false;
+    }
     try {
-      return related && !truncated && Objects.equals(untyped(value), untyped(copy));
+      return Objects.equals(untyped(value), untyped(copy));
     } catch (InvocationTargetException noJson) {
       // An object without JSON and without equals, such as an executor, is no data.
-      return value.getClass() == copy.getClass()
-          && value.getClass().getMethod("equals", Object.class).getDeclaringClass() == Object.class;
+      return value.getClass() == copy.getClass() && !LibraryValues.hasEquals(value);
     }
   }
 
