@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.codec.Bodies;
 import java.util.Objects;
 
 /**
@@ -44,7 +45,7 @@ public record Compare(FactKey<?> key, Relation relation, Target target) {
 
   /** Compares the body byte by byte. For a missing fact, only NOT_EQUAL holds. */
   public static <T> Compare body(FactKey<T> key, Relation relation, T body) {
-    return new Compare(key, relation, new Body(key.kind().codec().encode(body)));
+    return new Compare(key, relation, new Body(Bodies.encode(key.kind(), body)));
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.kind.FactKind;
 import java.time.Instant;
 import java.util.Objects;
@@ -10,7 +11,8 @@ import java.util.Optional;
  * A fact at some revision.
  *
  * @param key its key
- * @param body its body; for a raw fact, the stored bytes, which you may modify
+ * @param body its body; for a raw fact, the stored bytes. Each read returns a copy, which you may
+ *     modify
  * @param createRevision the revision of the put that created the fact
  * @param modRevision the revision of its last put
  * @param version 1 when it is created, incremented by each later put
@@ -62,15 +64,7 @@ public record Fact<T>(
     if (!text.startsWith(kind.name() + "/")) {
       throw new IllegalArgumentException(text + " is not of kind " + kind.name());
     }
-    return new Fact<>(
-        FactKey.parse(kind, text),
-        kind.codec().decode(raw.body()),
-        raw.createRevision(),
-        raw.modRevision(),
-        raw.version(),
-        raw.lease(),
-        raw.by(),
-        raw.timeMillis());
+    return Bodies.with(raw, FactKey.parse(kind, text), Bodies.decode(kind, raw.body()));
   }
 
   /** The time of the last put; empty if it is unknown, as before feature level 6. */
@@ -78,12 +72,15 @@ public record Fact<T>(
     return RevisionTime.of(timeMillis);
   }
 
-  /** Ignores the time, which follows from the revision, and which a copy may not know. */
+  /**
+   * Compares arrays by content. Ignores the time, which follows from the revision, and which a copy
+   * may not know.
+   */
   @Override
   public boolean equals(Object other) {
     return other instanceof Fact<?> that
         && Objects.equals(key, that.key)
-        && Objects.equals(body, that.body)
+        && Objects.deepEquals(body, that.body)
         && createRevision == that.createRevision
         && modRevision == that.modRevision
         && version == that.version
@@ -93,6 +90,6 @@ public record Fact<T>(
 
   @Override
   public int hashCode() {
-    return Objects.hash(key, body, createRevision, modRevision, version, lease, by);
+    return Objects.hash(key, createRevision, modRevision, version, lease, by);
   }
 }

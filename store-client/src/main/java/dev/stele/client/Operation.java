@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.codec.Bodies;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -11,12 +12,12 @@ import java.util.Optional;
 public sealed interface Operation {
   /** Writes a fact. */
   static <T> Operation put(FactKey<T> key, T body) {
-    return new Put(key, key.kind().codec().encode(body), Optional.empty());
+    return new Put(key, Bodies.encode(key.kind(), body), Optional.empty());
   }
 
   /** Writes a fact and binds it to a lease, which must be held. */
   static <T> Operation put(FactKey<T> key, T body, LeaseRef lease) {
-    return new Put(key, key.kind().codec().encode(body), Optional.of(lease));
+    return new Put(key, Bodies.encode(key.kind(), body), Optional.of(lease));
   }
 
   /** Deletes one fact, if it exists. */

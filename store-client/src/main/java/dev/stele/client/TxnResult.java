@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.codec.Bodies;
 import java.util.List;
 import java.util.Optional;
 
@@ -42,15 +43,6 @@ public record TxnResult(
     if (!raw.key().text().equals(key.text())) {
       throw new IllegalArgumentException("the operation read " + raw.key() + ", not " + key);
     }
-    T body = key.kind().codec().decode(raw.body());
-    return new Fact<>(
-        key,
-        body,
-        raw.createRevision(),
-        raw.modRevision(),
-        raw.version(),
-        raw.lease(),
-        raw.by(),
-        raw.timeMillis());
+    return Bodies.with(raw, key, Bodies.decode(key.kind(), raw.body()));
   }
 }

@@ -23,10 +23,10 @@ public interface InformerView extends ReplicaView {
   <T> Optional<Fact<T>> get(FactKey<T> key);
 
   /**
-   * Returns the facts of a kind with this name prefix, in key order.
+   * Returns the selected facts of a kind with this name prefix, in key order.
    *
-   * @throws IllegalArgumentException if one of them cannot be decoded; see {@link
-   *     #skippingUnreadable}
+   * @throws IllegalArgumentException if the prefix is entirely outside the selection, or a fact
+   *     cannot be decoded; see {@link #skippingUnreadable}
    */
   @Override
   <T> List<Fact<T>> list(FactKind<T> kind, String namePrefix);
@@ -34,8 +34,9 @@ public interface InformerView extends ReplicaView {
   /**
    * Returns the facts with this index value, in key order.
    *
-   * @throws IllegalArgumentException if the index is not registered with the informer, or if any
-   *     fact of its kind cannot be decoded or indexed, since that fact might have this value
+   * @throws IllegalArgumentException if the index is not registered with the informer, if its kind
+   *     is not selected, or if any fact of its kind cannot be decoded or indexed, since that fact
+   *     might have this value
    */
   <T> List<Fact<T>> by(Index<T> index, String value);
 

@@ -90,9 +90,7 @@ public final class Kinds {
     return new FactKind<>(name, new FunctionCodec<>(name, encoder, decoder));
   }
 
-  /**
-   * Any kind, with the bodies as they are stored. The arrays are not copied: do not change them.
-   */
+  /** Any kind, with the bodies as they are stored. */
   public static FactKind<byte[]> raw(String name) {
     return new FactKind<>(name, RAW);
   }

@@ -10,8 +10,8 @@ import java.util.Optional;
 
 /**
  * All facts of a replica at one revision. They never change; only {@link #age} does. Iterate to get
- * all facts in key order, with their bodies as they are stored. These are not copies: do not change
- * them.
+ * all facts in key order, with their bodies as they are stored. Each read returns a copy, which you
+ * may change.
  */
 public interface ReplicaView extends Iterable<Fact<byte[]>> {
   /** The cluster that the facts are from. */
@@ -47,9 +47,10 @@ public interface ReplicaView extends Iterable<Fact<byte[]>> {
   <T> Optional<Fact<T>> get(FactKey<T> key);
 
   /**
-   * Reads the facts of a kind whose names begin with {@code namePrefix}, in key order.
+   * Reads the selected facts of a kind whose names begin with {@code namePrefix}, in key order.
    *
-   * @throws IllegalArgumentException if a body is of another kind
+   * @throws IllegalArgumentException if the prefix is entirely outside the selection, or a body is
+   *     of another kind
    */
   <T> List<Fact<T>> list(FactKind<T> kind, String namePrefix);
 }

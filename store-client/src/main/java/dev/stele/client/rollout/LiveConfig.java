@@ -33,7 +33,7 @@ public interface LiveConfig<T> extends AutoCloseable {
   void awaitReady(Duration atMost);
 
   /**
-   * The last accepted settings.
+   * The last accepted settings. All callers share this object, so make its type immutable.
    *
    * @throws dev.stele.client.error.UnavailableException if none are loaded yet
    */

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.UnavailableException;
@@ -21,6 +22,7 @@ import dev.stele.client.informer.InformerView;
 import dev.stele.client.informer.Unreadable;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -65,6 +67,52 @@ final class InformerTest {
           .append(change.key().name());
     }
     reported.add(line.toString());
+  }
+
+  @Test
+  void noReaderCanChangeTheCache() {
+    FactKind<byte[]> raw = Kinds.raw("x");
+    FactKind<byte[]> inPlace =
+        Kinds.of(
+            "x",
+            body -> body,
+            bytes -> {
+              bytes[0]++;
+              return bytes;
+            });
+    FactKey<byte[]> key = FactKey.of(raw, "a");
+    Index<byte[]> index = Index.of(raw, fact -> List.of("was " + fact.body()[0]++));
+    try (Informer informer = draft().select(inPlace, "").index(index).start()) {
+      informer.listen(changes -> changes.get(0).after().orElseThrow().body()[0]++);
+      a().begins().page(10, true, fact(2, "x/a"));
+      InformerView view = informer.view();
+      view.get(key).orElseThrow().body()[0]++;
+      view.list(raw, "").get(0).body()[0]++;
+      view.skippingUnreadable().list(inPlace, "").get(0).body()[0]++;
+      view.by(index, "was 0").get(0).body()[0]++;
+      view.iterator().next().body()[0]++;
+      assertThat(view.get(key).orElseThrow().body()).containsExactly(0);
+      assertThat(view).containsExactly(view.get(key).orElseThrow());
+    }
+  }
+
+  @Test
+  void readsOutsideTheSelectionAreRefused() {
+    FactKind<byte[]> raw = Kinds.raw("x");
+    try (Informer informer = draft().select(raw, "b/").index(BY_OWNER).start()) {
+      a().begins().page(10, true, fact(2, "x/b/1"));
+      for (InformerView view : List.of(informer.view(), informer.view().skippingUnreadable())) {
+        for (String outside : List.of("a", "b.", "b0", "c/")) {
+          assertThatThrownBy(() -> view.list(raw, outside)).hasMessageContaining("not selected");
+        }
+        for (String overlapping : List.of("", "b", "b/", "b/1")) {
+          assertThat(view.list(raw, overlapping)).hasSize(1);
+        }
+        assertThat(view.list(raw, "b/2")).isEmpty();
+        assertThatThrownBy(() -> view.list(Kinds.CLAIM, "")).hasMessageContaining("not selected");
+        assertThatThrownBy(() -> view.by(BY_OWNER, "a")).hasMessageContaining("not selected");
+      }
+    }
   }
 
   @Test

@@ -137,8 +137,7 @@ public final class DirectoryTarget implements ReplicaOutput {
     Files.walkFileTree(folder, new Cleaner(files));
   }
 
-  /** Both are in key order, and a fact that has not changed is the same object in both. */
-  @SuppressWarnings("ReferenceEquality")
+  /** Both are in key order. */
   private void showChanges(ReplicaView before, ReplicaView now) throws IOException {
     Iterator<Fact<byte[]>> olds = before.iterator();
     Iterator<Fact<byte[]>> newer = now.iterator();
@@ -149,7 +148,7 @@ public final class DirectoryTarget implements ReplicaOutput {
       if (order < 0 && old != null) {
         Path gone = file(old);
         attempt(() -> delete(gone));
-      } else if (fresh != null && old != fresh) {
+      } else if (fresh != null && !fresh.equals(old)) {
         Fact<byte[]> changed = fresh;
         attempt(() -> put(file(changed), changed));
       }

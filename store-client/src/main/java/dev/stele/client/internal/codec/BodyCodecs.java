@@ -35,7 +35,8 @@ public final class BodyCodecs {
   private BodyCodecs() {}
 
   /** Encodes a body as a protocol message. */
-  public abstract static class MessageCodec<T, M extends MessageLite> implements BodyCodec<T> {
+  public abstract static class MessageCodec<T, M extends MessageLite>
+      implements BodyCodec<T>, Bodies.Copying {
     private final Parser<M> parser;
 
     protected MessageCodec(Parser<M> parser) {
@@ -92,7 +93,7 @@ public final class BodyCodecs {
   }
 
   /** Texts as UTF-8. Bytes that are not well-formed UTF-8 are refused. */
-  public static final class TextCodec implements BodyCodec<String> {
+  public static final class TextCodec implements BodyCodec<String>, Bodies.Copying {
     @Override
     public byte[] encode(String body) {
       try {

@@ -6,7 +6,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.util.Objects;
 
 /** Adapts a serialization library to the contract of a codec: no nulls, and one exception type. */
-public final class FunctionCodec<T> implements BodyCodec<T> {
+public sealed class FunctionCodec<T> implements BodyCodec<T> {
   private final String kind;
   private final Encoder<T> encoder;
   private final Decoder<T> decoder;
@@ -44,5 +44,12 @@ public final class FunctionCodec<T> implements BodyCodec<T> {
     }
     return new IllegalArgumentException(
         "cannot " + verb + " a body of kind " + kind + ": " + cause, cause);
+  }
+
+  /** For a library that is known to copy. */
+  static final class Copying<T> extends FunctionCodec<T> implements Bodies.Copying {
+    Copying(String kind, Encoder<T> encoder, Decoder<T> decoder) {
+      super(kind, encoder, decoder);
+    }
   }
 }

@@ -59,14 +59,14 @@ public final class JacksonCodecs {
         versions.stream().filter(it -> traits.uses(it.databind())).findFirst().orElse(first);
     LosslessJson<T> json = new LosslessJson<>(type, traits, chosen);
     if (chosen.equals(first)) {
-      return new FunctionCodec<>(kind, json::encode, json::decode);
+      return new FunctionCodec.Copying<>(kind, json::encode, json::decode);
     }
     // Release 0.5.0 wrote such a type with the first version, which ignored its annotations.
     Map<String, Boolean> exact =
         Map.of("FAIL_ON_UNKNOWN_PROPERTIES", true, "ACCEPT_FLOAT_AS_INT", false);
     List<Jackson.Mapper> readers =
         List.of(chosen.mapper(traits, false, exact), first.mapper(traits, false, exact));
-    return new FunctionCodec<>(
+    return new FunctionCodec.Copying<>(
         kind,
         json::encode,
         bytes -> {

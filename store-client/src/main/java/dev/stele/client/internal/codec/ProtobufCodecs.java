@@ -38,7 +38,7 @@ public final class ProtobufCodecs {
       Method deterministic = open.getReturnType().getMethod("useDeterministicSerialization");
       @SuppressWarnings("unchecked") // a message's parser returns messages of its class
       Class<T> type = (Class<T>) prototype.getClass();
-      return new FunctionCodec<>(
+      return new FunctionCodec.Copying<>(
           kind,
           body -> {
             byte[] bytes = new byte[(int) size.invoke(body)];

@@ -18,6 +18,7 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.controller.EffectLog.ParkedException;
 import dev.stele.client.internal.controller.KeyStates.Result;
 import dev.stele.client.internal.controller.KeyStates.Start;
+import dev.stele.client.internal.replica.Informers;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -175,7 +176,7 @@ final class ControllerTerm<T> {
   private List<FactKey<byte[]>> report(ReportName name) {
     InformerView view = context.informer().view();
     List<FactKey<byte[]>> keys = new ArrayList<>();
-    for (Fact<byte[]> fact : view) {
+    for (Fact<byte[]> fact : Informers.readOnly(view)) {
       if (context.spec().sources().isOwned(fact.key()) && owns(fact.key().name())) {
         keys.add(fact.key());
       }

@@ -81,7 +81,8 @@ final class DefaultController<T> extends Component implements Controller {
   }
 
   void begin() {
-    Informers.includeSkipped(context.informer().listen(feed::changed), feed::missed);
+    Informers.includeSkipped(
+        context.informer().listen((Informers.ReadOnlyListener) feed::changed), feed::missed);
     runs.begin();
     if (context.spec().sources().selects(ControlKind.KIND)) {
       context.time().schedule(CONTROL_KIND_NANOS, this::keepControlKind);

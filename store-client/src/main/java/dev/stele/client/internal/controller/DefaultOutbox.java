@@ -5,16 +5,19 @@ import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
+import dev.stele.client.Keys;
 import dev.stele.client.controller.Outbox;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -40,15 +43,15 @@ final class DefaultOutbox implements Outbox {
     private final FactKey<T> key;
     private final T body;
     private final Expect expect;
-    private final int bytes;
+    private final byte[] encoded;
     private final long sinceNanos;
     private final CompletableFuture<Fact<T>> written = new ClientFuture<>();
 
     Waiting(FactKey<T> key, T body, Expect expect, long sinceNanos) {
       this.key = key;
       this.body = body;
-      this.expect = expect;
-      this.bytes = key.kind().codec().encode(body).length;
+      this.expect = Objects.requireNonNull(expect, "expect");
+      this.encoded = Bodies.encode(key.kind(), body);
       this.sinceNanos = sinceNanos;
     }
   }
@@ -69,7 +72,7 @@ final class DefaultOutbox implements Outbox {
       }
       Waiting<?> before = waiting.get(key.text());
       int writes = waiting.size() + (before == null ? 1 : 0);
-      long all = bytes + write.bytes - (before == null ? 0 : before.bytes);
+      long all = bytes + write.encoded.length - (before == null ? 0 : before.encoded.length);
       if (writes > MAX_WRITES || all > MAX_BYTES) {
         return ClientFuture.failed(full());
       }
@@ -118,7 +121,7 @@ final class DefaultOutbox implements Outbox {
   /** Call with the lock held. */
   private void remove(Waiting<?> write) {
     waiting.remove(write.key.text());
-    bytes -= write.bytes;
+    bytes -= write.encoded.length;
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
@@ -134,11 +137,11 @@ final class DefaultOutbox implements Outbox {
       return;
     }
     facts
-        .put(write.key, write.body, write.expect)
+        .put(Keys.raw(write.key.text()), write.encoded, write.expect)
         .whenComplete((fact, failure) -> ended(write, fact, failure));
   }
 
-  private <T> void ended(Waiting<T> write, @Nullable Fact<T> fact, @Nullable Throwable failure) {
+  private <T> void ended(Waiting<T> write, @Nullable Fact<?> fact, @Nullable Throwable failure) {
     if (failure instanceof UnavailableException && isKept(write)) {
       int failed;
       synchronized (this) {
@@ -153,8 +156,8 @@ final class DefaultOutbox implements Outbox {
     synchronized (this) {
       refusals = 0;
     }
-    if (failure == null) {
-      write.written.complete(fact);
+    if (fact != null) {
+      write.written.complete(Bodies.with(fact, write.key, write.body));
     } else {
       write.written.completeExceptionally(failure);
     }
@@ -174,7 +177,7 @@ final class DefaultOutbox implements Outbox {
         waiting.clear();
         waiting.put(write.key.text(), write);
         waiting.putAll(behind);
-        bytes += write.bytes;
+        bytes += write.encoded.length;
       }
     }
     if (replaced) {

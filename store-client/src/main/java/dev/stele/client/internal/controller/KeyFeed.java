@@ -7,6 +7,7 @@ import dev.stele.client.controller.WorkQueue.Lane;
 import dev.stele.client.informer.Change;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.controller.KeySources.Names;
+import dev.stele.client.internal.replica.Informers;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -129,7 +130,8 @@ final class KeyFeed {
     BiConsumer<Set<String>, String> once =
         (names, none) -> route(opened, names.stream().filter(added::add).toList(), Lane.BULK, "");
     List<Change> some = new ArrayList<>();
-    for (Iterator<Fact<byte[]>> facts = context.informer().view().iterator(); facts.hasNext(); ) {
+    for (Iterator<Fact<byte[]>> facts = Informers.readOnly(context.informer().view()).iterator();
+        facts.hasNext(); ) {
       Fact<byte[]> fact = facts.next();
       some.add(new Change(fact.key(), Optional.empty(), Optional.of(fact)));
       if (some.size() == FIRST_KEYS || !facts.hasNext()) {

@@ -7,11 +7,14 @@ import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.replica.SharedReplicas.Attachment;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.watch.Subscription;
 import dev.stele.client.replica.ReplicaStatus;
+import java.util.AbstractList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -177,7 +180,12 @@ final class DefaultInformer implements Informer {
       Throwable failure =
           before != null && changes.isEmpty()
               ? null
-              : ApplicationCode.run(() -> listener.accept(changes));
+              : ApplicationCode.run(
+                  () ->
+                      listener.accept(
+                          listener instanceof Informers.ReadOnlyListener
+                              ? changes
+                              : copies(changes)));
       if (failure == null) {
         delivered = now.facts();
         deliveredRevision = now.revision();
@@ -188,6 +196,45 @@ final class DefaultInformer implements Informer {
           time.schedule(steps.backoffNanos(failures, PAUSE_NANOS, MAX_PAUSE_NANOS), this::retry);
         }
       }
+    }
+
+    /** Copies on demand, because the first call has all facts. */
+    private static List<Change> copies(List<Change> changes) {
+      return new AbstractList<>() {
+        @Override
+        public Change get(int index) {
+          Change it = changes.get(index);
+          return new Change(
+              it.key(),
+              it.before().map(Bodies::copy),
+              it.after().map(Bodies::copy),
+              it.traceparent());
+        }
+
+        @Override
+        public Change set(int index, Change change) {
+          Change old = get(index);
+          changes.set(index, change);
+          return old;
+        }
+
+        @Override
+        public void add(int index, Change change) {
+          changes.add(index, change);
+        }
+
+        @Override
+        public Change remove(int index) {
+          Change old = get(index);
+          changes.remove(index);
+          return old;
+        }
+
+        @Override
+        public int size() {
+          return changes.size();
+        }
+      };
     }
 
     private void retry() {

@@ -121,6 +121,7 @@ final class DefaultInformerView implements InformerView {
       throw new IllegalArgumentException(
           "the informer has no such index: register it with InformerBuilder.index");
     }
+    state.selection().checkList(index.kind().name(), "");
     if (!skips) {
       entries.forEach(new byte[] {UNKNOWN}, this::failAsUnreadable);
     }

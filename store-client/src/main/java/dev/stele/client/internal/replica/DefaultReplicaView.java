@@ -3,6 +3,7 @@ package dev.stele.client.internal.replica;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.codec.UnreadableException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.kind.FactKind;
@@ -13,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -78,6 +80,10 @@ final class DefaultReplicaView implements ReplicaView {
     }
   }
 
+  Selection selection() {
+    return selection;
+  }
+
   FactTable facts() {
     return facts;
   }
@@ -119,9 +125,13 @@ final class DefaultReplicaView implements ReplicaView {
   @Override
   public <T> Optional<Fact<T>> get(FactKey<T> key) {
     if (!selection.has(key.utf8())) {
-      throw new IllegalArgumentException(key + " is not selected by this replica");
+      throw selection.notSelected(key.text());
     }
-    return facts.get(key.utf8()).map(raw -> UnreadableException.decode(raw, key.kind()));
+    Optional<Fact<byte[]>> found = facts.get(key.utf8());
+    if (found.isEmpty()) {
+      selection.checkAbsent(key.kind().name());
+    }
+    return found.map(raw -> UnreadableException.decode(raw, key.kind()));
   }
 
   @Override
@@ -132,6 +142,7 @@ final class DefaultReplicaView implements ReplicaView {
   /** Omits the facts for which {@code decode} returns null. */
   <T> List<Fact<T>> list(
       FactKind<T> kind, String namePrefix, Function<Fact<byte[]>, @Nullable Fact<T>> decode) {
+    selection.checkList(kind.name(), Objects.requireNonNull(namePrefix, "namePrefix"));
     String prefix = kind.name() + "/" + namePrefix;
     List<Fact<T>> found = new ArrayList<>();
     Iterator<Fact<byte[]>> rest = facts.from(prefix.getBytes(StandardCharsets.UTF_8));
@@ -142,11 +153,25 @@ final class DefaultReplicaView implements ReplicaView {
       }
       Optional.ofNullable(decode.apply(raw)).ifPresent(found::add);
     }
+    if (found.isEmpty()) {
+      selection.checkAbsent(kind.name());
+    }
     return found;
   }
 
   @Override
   public Iterator<Fact<byte[]>> iterator() {
-    return facts.iterator();
+    Iterator<Fact<byte[]>> cached = facts.iterator();
+    return new Iterator<>() {
+      @Override
+      public boolean hasNext() {
+        return cached.hasNext();
+      }
+
+      @Override
+      public Fact<byte[]> next() {
+        return Bodies.copy(cached.next());
+      }
+    };
   }
 }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.replica;
 
+import dev.stele.client.Fact;
+import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
+import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.replica.Replicas.DefaultReplicaBuilder;
 import dev.stele.client.internal.replica.SharedReplicas.ReplicaKey;
@@ -19,6 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +58,14 @@ public final class Informers implements AutoCloseable {
    */
   public static void includeSkipped(Informer.Subscription listener, Runnable onGap) {
     ((DefaultInformer.Listening) listener).includeSkipped(onGap);
+  }
+
+  /** A listener that changes no body, and so receives the cached arrays instead of copies. */
+  public interface ReadOnlyListener extends Consumer<List<Change>> {}
+
+  /** The facts of a view without copies, for a caller that changes no body. */
+  public static Iterable<Fact<byte[]>> readOnly(InformerView view) {
+    return view instanceof DefaultInformerView own ? own.facts() : view;
   }
 
   void closed(DefaultInformer informer) {

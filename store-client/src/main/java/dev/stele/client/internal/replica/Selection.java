@@ -3,6 +3,7 @@ package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
 import dev.stele.client.WatchBuilder;
+import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
@@ -14,16 +15,19 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** The facts that a replica selects, and which snapshots contain all of them. Immutable. */
+/** The facts that a replica selects, and which snapshots contain all of them. Thread-safe. */
 final class Selection {
+  private static final Log LOG = Log.of(Selection.class);
   private static final String PART = "(partial)";
   private static final String PERMISSIONS = "stele-auth";
 
   private final Selector selector;
   private final List<String> prefixes;
   private final List<Span> spans;
+  private final AtomicBoolean warned = new AtomicBoolean();
 
   Selection(Selector selector) {
     this(selector, List.of(), List.of(Span.of(selector)));
@@ -69,6 +73,49 @@ final class Selection {
     return selector instanceof Selector.Prefix one && !one.prefix().isEmpty()
         ? one.prefix()
         : "all facts";
+  }
+
+  /**
+   * Checks a list. One that is wider than the selection returns the selected part, which is what an
+   * empty name prefix asks for. With any other prefix, that is probably a mistake.
+   *
+   * @throws IllegalArgumentException if no such fact is selected, since none would look like an
+   *     answer
+   */
+  void checkList(String kind, String namePrefix) {
+    String prefix = kind + "/" + namePrefix;
+    Span wanted = Span.of(Selector.prefix(prefix));
+    boolean overlaps = false;
+    for (Span span : spans) {
+      if (span.contains(wanted)) {
+        return;
+      }
+      overlaps |= span.has(wanted.from) || wanted.has(span.from);
+    }
+    if (!overlaps) {
+      throw notSelected(prefix);
+    }
+    if (!namePrefix.isEmpty() && !warned.getAndSet(true)) {
+      LOG.atWarn()
+          .log("a list of " + prefix + " may be incomplete: its cache selects only " + this);
+    }
+  }
+
+  /** Checks a read that found nothing: the store omits permissions from a wider selection. */
+  void checkAbsent(String kind) {
+    if (kind.equals(PERMISSIONS)
+        && spans.stream().noneMatch(span -> span.kind().equals(Optional.of(kind)))) {
+      throw new IllegalArgumentException(
+          kind + "/ is not selected: permissions need a selection of their own");
+    }
+  }
+
+  IllegalArgumentException notSelected(String what) {
+    return new IllegalArgumentException(
+        what
+            + " is not selected by this replica, which has only "
+            + this
+            + ": add it to the selection (in a controller, with owns or wakes)");
   }
 
   /** Whether this key is selected. */
@@ -163,6 +210,11 @@ final class Selection {
     boolean has(byte[] key) {
       return Arrays.compareUnsigned(from, key) <= 0
           && (to == null || Arrays.compareUnsigned(key, to) < 0);
+    }
+
+    boolean contains(Span other) {
+      return has(other.from)
+          && (to == null || (other.to != null && Arrays.compareUnsigned(other.to, to) <= 0));
     }
 
     boolean isEverything() {

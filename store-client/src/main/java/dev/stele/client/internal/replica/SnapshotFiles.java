@@ -113,7 +113,7 @@ final class SnapshotFiles {
             selection.kinds(),
             PRODUCER);
     try (SnapshotWriter writer = new SnapshotWriter(out, header)) {
-      for (Fact<byte[]> fact : view) {
+      for (Fact<byte[]> fact : view.facts()) {
         writer.write(
             new SnapshotFact(
                 fact.key().text(),

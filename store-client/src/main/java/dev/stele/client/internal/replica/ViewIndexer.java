@@ -7,6 +7,7 @@ import dev.stele.client.WatchEvent;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Index;
 import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import java.nio.ByteBuffer;
@@ -98,7 +99,7 @@ final class ViewIndexer {
             () -> {
               FactKind<?> kind = kinds.get(fact.key().kind().name());
               if (kind != null) {
-                kind.codec().decode(fact.body());
+                Bodies.decode(kind, fact.body());
               }
               for (Index<?> index : indexes) {
                 valuesOf(index, fact);
