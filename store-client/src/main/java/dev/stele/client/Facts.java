@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.facts.FactUpdates;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import java.time.Instant;
@@ -45,7 +46,7 @@ import java.util.function.Function;
  * <p><b>Durability.</b> A successful write is on the disks of a quorum.
  */
 public interface Facts {
-  /** The maximum number of write attempts by {@link #update}. */
+  /** No longer used: {@link #update} retries until its timeout. */
   int MAX_UPDATE_TRIES = 10;
 
   /** Writes a fact, whether it exists or not. */
@@ -109,9 +110,16 @@ public interface Facts {
 
   /**
    * Performs a read-modify-write: reads the fact, applies {@code change} to its body, and writes
-   * the result if the fact has not changed meanwhile. On a conflict it starts over, for at most
-   * {@link #MAX_UPDATE_TRIES} attempts, and then fails with the last error. An unchanged body is
-   * not written.
+   * the result if the fact has not changed meanwhile. The function may change its argument and
+   * return it. An unchanged body is not written.
+   *
+   * <p>Conflicts are retried with jittered backoff until the request timeout. The future then fails
+   * with {@link dev.stele.client.error.CompareFailedException}, and nothing was written. A write in
+   * flight at that time is awaited.
+   *
+   * <p>A fact that is bound to a lease stays bound, which needs the permission to write that lease.
+   * If the fact ends with its lease during the update, it is not created again: the write fails
+   * with {@link dev.stele.client.error.FencedException}.
    *
    * <pre>{@code
    * facts.update(key, old -> DesiredState.replicas(old.map(DesiredState::replicas).orElse(0L) + 1));
@@ -125,7 +133,7 @@ public interface Facts {
    */
   default <T> CompletableFuture<Fact<T>> update(
       FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
-    return FactUpdate.start(this, key, change);
+    return FactUpdates.standalone(this, key, change);
   }
 
   /**

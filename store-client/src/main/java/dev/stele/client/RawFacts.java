@@ -5,8 +5,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Reads and writes facts of any kind with their bodies as bytes. Arrays that you pass are not
- * copied: do not change them afterwards. {@link Facts} describes failures, retries and threads.
+ * Reads and writes facts of any kind with their bodies as bytes. Arrays that you pass are copied.
+ * {@link Facts} describes failures, retries and threads.
  */
 public interface RawFacts {
   /** Writes a fact. */

@@ -41,7 +41,8 @@ public interface Pass<T> {
 
   /**
    * Writes a fact, if it is unchanged since this reconciliation read or wrote it, and this process
-   * still leads. An unchanged body is not sent. Blocks until the write completes.
+   * still leads. An unchanged body is not sent. A fact that is bound to a lease stays bound. Blocks
+   * until the write completes.
    *
    * @throws dev.stele.client.error.CompareFailedException if another writer has changed the fact.
    *     Let it propagate: the next reconciliation sees the change

@@ -50,6 +50,7 @@ import dev.stele.client.internal.concurrent.SystemScheduler;
 import dev.stele.client.internal.controller.Controllers;
 import dev.stele.client.internal.controller.Leaders;
 import dev.stele.client.internal.facts.DefaultFacts;
+import dev.stele.client.internal.facts.FactUpdates;
 import dev.stele.client.internal.lease.DefaultLeases;
 import dev.stele.client.internal.lease.Locks;
 import dev.stele.client.internal.registry.DefaultMembers;
@@ -111,6 +112,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   private final RpcClient rpcClient;
   private final boolean releaseOnClose;
   private final Facts facts;
+  private final FactUpdates updates;
   private final Part<Streaming> streaming;
   private final RestoredClients restored;
 
@@ -153,7 +155,8 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
     Endpoints endpoints = new Endpoints(settings.endpoints(), nodes, channels, scheduler);
     this.rpcClient = new RpcClient(settings, endpoints, scheduler, releases);
     NodeDiscovery.start(rpcClient, nodes);
-    this.facts = new DefaultFacts(rpcClient);
+    this.updates = new FactUpdates(rpcClient.callbacks().on(scheduler), rpcClient.timeoutNanos());
+    this.facts = new DefaultFacts(rpcClient, updates);
     this.streaming =
         new Part<>(
             () ->
@@ -485,6 +488,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
     restored.close();
     streaming.close();
     rpcClient.close();
+    updates.close();
     streaming.ifMade(parts -> parts.leases.closeWaiting());
     transports.forEach(Runnable::run);
   }

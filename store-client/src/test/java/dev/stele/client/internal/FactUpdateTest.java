@@ -9,17 +9,23 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompareFailedException;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.facts.FactUpdates;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.PutRequest;
 import io.grpc.Status;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -45,8 +51,10 @@ final class FactUpdateTest {
         .answers(GetResponse.newBuilder().setHeader(cluster.a.header).build())
         .fails(Errors.of(Status.Code.ALREADY_EXISTS, Reason.ALREADY_EXISTS));
     cluster.a.state = key -> Optional.of(FakeWatches.fact(5, WEB, DesiredState.replicas(7)));
-    Fact<DesiredState> updated =
-        Calls.await(cluster.client("a:1").facts().update(WEB, FactUpdateTest::oneMore));
+    CompletableFuture<Fact<DesiredState>> update =
+        cluster.client("a:1").facts().update(WEB, FactUpdateTest::oneMore);
+    cluster.time.advance(Duration.ofSeconds(1));
+    Fact<DesiredState> updated = Calls.await(update);
     assertThat(updated.body().replicas()).isEqualTo(8);
     assertThat(cluster.a.received(1, PutRequest.class).getIfAbsent()).isTrue();
     PutRequest second = cluster.a.received(3, PutRequest.class);
@@ -63,25 +71,73 @@ final class FactUpdateTest {
     assertThat(puts()).isZero();
   }
 
+  private CompletableFuture<Fact<DesiredState>> alwaysConflicting(Facts facts) {
+    cluster.time.random = 0.5;
+    cluster.a.state = key -> Optional.of(FakeWatches.fact(5, WEB, DesiredState.replicas(1)));
+    return facts.update(
+        WEB,
+        old -> {
+          cluster.time.suspend(Duration.ofMillis(10));
+          cluster.a.fails(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.COMPARE_FAILED));
+          return oneMore(old);
+        });
+  }
+
   @Test
-  void givesUpAfterTenAttempts() {
-    AtomicInteger reads = new AtomicInteger();
-    cluster.a.state =
-        key ->
-            Optional.of(FakeWatches.fact(reads.incrementAndGet(), WEB, DesiredState.replicas(1)));
-    CompletableFuture<Fact<DesiredState>> updated =
-        cluster
-            .client("a:1")
-            .facts()
-            .update(
-                WEB,
-                old -> {
-                  cluster.a.fails(
-                      Errors.of(Status.Code.FAILED_PRECONDITION, Reason.COMPARE_FAILED));
-                  return oneMore(old);
-                });
-    assertThatThrownBy(() -> Calls.await(updated)).isInstanceOf(CompareFailedException.class);
-    assertThat(reads).hasValue(Facts.MAX_UPDATE_TRIES);
+  void conflictsAreRetriedWithBackoffUntilTheTimeout() {
+    CompletableFuture<?> updated = alwaysConflicting(cluster.client("a:1").facts());
+    cluster.time.advance(Duration.ofSeconds(4));
+    assertThat(updated).isNotDone();
+    assertThat(cluster.time.delays())
+        .map(Duration::toMillis)
+        .containsSubsequence(5L, 10L, 20L, 40L);
+    cluster.time.advance(Duration.ofMillis(1_100));
+    assertThatThrownBy(() -> updated.getNow(null))
+        .hasCauseInstanceOf(CompareFailedException.class)
+        .hasMessageContaining("desired/web timed out");
+  }
+
+  @Test
+  void aCancelledUpdatePassesItsTurn() {
+    Facts facts = cluster.client("a:1").facts();
+    CompletableFuture<?> first = alwaysConflicting(facts);
+    CompletableFuture<?> second = facts.update(WEB, FactUpdateTest::oneMore);
+    assertThat(second).isNotDone();
+    first.cancel(false);
+    cluster.time.advance(Duration.ofSeconds(1));
+    assertThat(second).isCompleted();
+    assertThat(puts()).isEqualTo(2);
+  }
+
+  @Test
+  void theQueueIsBoundedAndEndsWithTheClient() {
+    StoreClient client = cluster.client("a:1");
+    List<CompletableFuture<?>> all = new ArrayList<>();
+    while (all.size() < FactUpdates.MAX_PENDING) {
+      all.add(alwaysConflicting(client.facts()));
+    }
+    assertThat(all).noneMatch(CompletableFuture::isDone);
+    assertThatThrownBy(() -> alwaysConflicting(client.facts()).getNow(null))
+        .hasCauseInstanceOf(LimitExceededException.class);
+    client.close();
+    assertThat(all).allMatch(CompletableFuture::isCompletedExceptionally);
+    assertThatThrownBy(() -> alwaysConflicting(client.facts()).getNow(null))
+        .hasMessageContaining("closed");
+  }
+
+  @Test
+  void queuedUpdatesFailWithinTheirTimeoutDuringAnOutage() {
+    cluster.time.random = 0.9;
+    cluster.a.failsAlways(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
+    Facts facts = cluster.client("a:1").facts();
+    List<CompletableFuture<?>> all = new ArrayList<>();
+    while (all.size() < 3) {
+      all.add(facts.update(WEB, FactUpdateTest::oneMore));
+    }
+    cluster.time.advance(cluster.requestTimeout);
+    for (CompletableFuture<?> update : all) {
+      assertThatThrownBy(() -> update.getNow(null)).hasCauseInstanceOf(UnavailableException.class);
+    }
   }
 
   @Test

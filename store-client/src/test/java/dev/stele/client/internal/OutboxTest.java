@@ -8,6 +8,7 @@ import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.PutOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Outbox;
 import dev.stele.client.error.CompareFailedException;
@@ -59,6 +60,26 @@ final class OutboxTest {
       sent.add(put.getKey().toStringUtf8() + put.getBody().byteAt(0) + "@" + put.getIfRevision());
     }
     return sent;
+  }
+
+  @Test
+  void aWriteKeepsTheBodyThatItWasCalledWith() {
+    isAway();
+    StoreClient client = cluster.client("a:1");
+    try (Outbox outbox = client.outbox()) {
+      byte[] reused = body(1);
+      CompletableFuture<?> all =
+          CompletableFuture.allOf(
+              outbox.put(A, reused, Expect.anything()), outbox.put(B, reused, Expect.anything()),
+              client.facts().put(A, reused),
+                  client.facts().raw().put(B, reused, PutOptions.none()));
+      reused[0] = 2;
+      cluster.a.forgetScript();
+      int back = cluster.a.calls();
+      passTime(Duration.ofSeconds(4));
+      assertThat(all).isCompleted();
+      assertThat(sentFrom(back)).containsOnly("x/a1@0", "x/b1@0");
+    }
   }
 
   @Test

@@ -6,15 +6,18 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
-import dev.stele.client.PutOptions;
+import dev.stele.client.LeaseRef;
+import dev.stele.client.Written;
 import dev.stele.client.controller.Effect;
 import dev.stele.client.controller.Effect.Seen;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.controller.EffectLog.Entry;
 import dev.stele.client.internal.controller.EffectLog.ParkedException;
 import dev.stele.client.internal.controller.EffectLog.State;
+import dev.stele.client.internal.facts.Bindings;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -44,22 +47,24 @@ final class DefaultPass<T> implements Pass<T> {
 
   /** The last known revision and body of a fact. */
   private static final class Standing {
-    private static final Standing ABSENT = new Standing(0, null);
+    private static final Standing ABSENT = new Standing(0, null, Optional.empty());
 
     /** 0 if the fact does not exist. */
     private final long revision;
 
-    /** Null if the fact does not exist, or if putting an equal body would still change it. */
+    /** Null if the fact does not exist. */
     private final byte @Nullable [] body;
 
-    private Standing(long revision, byte @Nullable [] body) {
+    private final Optional<LeaseRef> lease;
+
+    private Standing(long revision, byte @Nullable [] body, Optional<LeaseRef> lease) {
       this.revision = revision;
       this.body = body;
+      this.lease = lease;
     }
 
     static Standing of(Fact<byte[]> fact) {
-      // A put unbinds a fact from its lease.
-      return new Standing(fact.modRevision(), fact.lease().isPresent() ? null : fact.body());
+      return new Standing(fact.modRevision(), fact.body(), fact.lease());
     }
   }
 
@@ -122,20 +127,18 @@ final class DefaultPass<T> implements Pass<T> {
   @Override
   public <B> void put(FactKey<B> target, B body) throws InterruptedException {
     check();
-    byte[] bytes = target.kind().codec().encode(body);
+    byte[] bytes = Bodies.encode(target.kind(), body);
     Standing standing = standing(target);
     if (Arrays.equals(bytes, standing.body)) {
       return;
     }
     Expect expect = standing.revision == 0 ? Expect.absent() : Expect.revision(standing.revision);
+    Facts facts = mandate.facts();
     long revision =
         await(
-            mandate
-                .facts()
-                .raw()
-                .put(target, bytes, PutOptions.none().expect(expect))
-                .thenApply(answer -> answer.revision()));
-    wrote(target, revision, new Standing(revision, bytes));
+            Bindings.put(facts, expect, standing.lease, it -> facts.raw().put(target, bytes, it))
+                .thenApply(Written::revision));
+    wrote(target, revision, new Standing(revision, bytes, standing.lease));
   }
 
   @Override

@@ -31,6 +31,7 @@ import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod.ReadMethods;
 import dev.stele.client.internal.call.RpcMethod.RevisionMethods;
 import dev.stele.client.internal.call.RpcMethod.WriteMethods;
+import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.codec.Requests;
 import dev.stele.client.internal.codec.Requests.Reads;
 import dev.stele.client.internal.codec.Responses;
@@ -45,6 +46,7 @@ import dev.stele.proto.v1.RevisionRequest;
 import dev.stele.proto.v1.TxnRequest;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -56,15 +58,17 @@ public final class DefaultFacts implements Facts {
   private final RpcClient rpcClient;
   private final LeaseGuards guards;
   private final RawFacts raw;
+  private final FactUpdates updates;
 
   /** Facts without guards. */
-  public DefaultFacts(RpcClient rpcClient) {
-    this(rpcClient, LeaseGuards.none());
+  public DefaultFacts(RpcClient rpcClient, FactUpdates updates) {
+    this(rpcClient, updates, LeaseGuards.none());
   }
 
-  private DefaultFacts(RpcClient rpcClient, LeaseGuards guards) {
+  private DefaultFacts(RpcClient rpcClient, FactUpdates updates, LeaseGuards guards) {
     this.rpcClient = rpcClient;
     this.guards = guards;
+    this.updates = updates;
     this.raw = new Raw();
   }
 
@@ -73,7 +77,7 @@ public final class DefaultFacts implements Facts {
     PutOptions guarded = options.guardedBy(guards.refs());
     return put(
         key,
-        key.kind().codec().encode(body),
+        Bodies.encode(key.kind(), body),
         guarded,
         (header, answer) -> Responses.fact(key, body, guarded.lease(), answer));
   }
@@ -191,18 +195,24 @@ public final class DefaultFacts implements Facts {
   }
 
   @Override
+  public <T> CompletableFuture<Fact<T>> update(
+      FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
+    return updates.start(this, key, change);
+  }
+
+  @Override
   public Txn txn() {
     return new DefaultTxn(rpcClient, guards);
   }
 
   @Override
   public Facts guardedBy(LeaseRef... more) {
-    return new DefaultFacts(rpcClient, guards.and(List.of(more)));
+    return new DefaultFacts(rpcClient, updates, guards.and(List.of(more)));
   }
 
   @Override
   public Facts guardedBy(LeaseHandle lease) {
-    return new DefaultFacts(rpcClient, guards.and(lease));
+    return new DefaultFacts(rpcClient, updates, guards.and(lease));
   }
 
   @Override
@@ -222,7 +232,8 @@ public final class DefaultFacts implements Facts {
   private final class Raw implements RawFacts {
     @Override
     public CompletableFuture<Written> put(FactKey<?> key, byte[] body, PutOptions options) {
-      return DefaultFacts.this.put(key, body, options.guardedBy(guards.refs()), Responses::written);
+      return DefaultFacts.this.put(
+          key, body.clone(), options.guardedBy(guards.refs()), Responses::written);
     }
 
     @Override
@@ -335,7 +346,7 @@ public final class DefaultFacts implements Facts {
       } else if (target instanceof Compare.LeaseToken lease) {
         message.setLeaseToken(lease.token());
       } else {
-        message.setBody(Requests.bytes(((Compare.Body) target).bytes()));
+        message.setBody(Requests.bytes(((Compare.Body) target).bytes().clone()));
       }
       return message.build();
     }
@@ -413,7 +424,7 @@ public final class DefaultFacts implements Facts {
       }
       try {
         page.facts().forEach(visitor);
-      } catch (RuntimeException e) {
+      } catch (RuntimeException | Error e) {
         walked.completeExceptionally(e);
         return;
       }

@@ -5,11 +5,13 @@ import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.LeaseRef;
 import dev.stele.client.Operation;
 import dev.stele.client.ReadMode;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.error.InvalidRequestException;
+import dev.stele.client.internal.facts.Bindings;
 import dev.stele.client.internal.rollout.RolloutRecords.RingState;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredPlan;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredRing;
@@ -124,11 +126,7 @@ final class RolloutPass {
       return taken(ring, before);
     }
     byte[] body = RolloutRecords.decoded(stored.body());
-    // A put unbinds a fact from its lease, so an equal body would not be the same fact.
-    boolean same =
-        standing
-            .filter(fact -> fact.lease().isEmpty() && Arrays.equals(fact.body(), body))
-            .isPresent();
+    boolean same = standing.filter(fact -> Arrays.equals(fact.body(), body)).isPresent();
     StoredRing given =
         new StoredRing(
             pass.key().name(),
@@ -138,7 +136,7 @@ final class RolloutPass {
     List<Operation> writes = new ArrayList<>();
     writes.add(Operation.put(RolloutRecords.ringKey(ring.key()), given.text()));
     if (!same) {
-      writes.add(Operation.put(ring.key(), body));
+      writes.add(rewrite(ring.key(), body, standing));
     }
     try {
       return write(ring, before, writes);
@@ -183,7 +181,8 @@ final class RolloutPass {
       return end(Phase.ROLLED_BACK);
     }
     HeldRing ring = rings.get(reached);
-    long standing = revisionOf(read(ring.key()));
+    Optional<Fact<byte[]>> current = read(ring.key());
+    long standing = revisionOf(current);
     List<Operation> writes = new ArrayList<>();
     writes.add(
         Operation.put(
@@ -199,7 +198,7 @@ final class RolloutPass {
       writes.add(
           ring.state().before() == 0
               ? Operation.delete(ring.key())
-              : Operation.put(ring.key(), RolloutRecords.decoded(ring.state().body())));
+              : rewrite(ring.key(), RolloutRecords.decoded(ring.state().body()), current));
     }
     return write(ring, standing, writes);
   }
@@ -250,6 +249,15 @@ final class RolloutPass {
                     .commit())
             .succeeded();
     return written ? Next.done() : AGAIN;
+  }
+
+  /** A put that keeps the ring bound to its lease. */
+  private Operation rewrite(FactKey<byte[]> key, byte[] body, Optional<Fact<byte[]>> current)
+      throws InterruptedException {
+    Optional<LeaseRef> lease = current.flatMap(Fact::lease);
+    return lease.isEmpty()
+        ? Operation.put(key, body)
+        : Operation.put(key, body, waits.await(Bindings.current(pass.facts(), lease.get())));
   }
 
   private Optional<Fact<byte[]>> read(FactKey<byte[]> key) throws InterruptedException {
