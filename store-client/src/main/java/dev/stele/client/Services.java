@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
  * same store endpoints and credentials share one client.
  *
  * <p>A target can have query parameters: {@code healthy=true} selects the {@linkplain
- * #resolveHealthy healthy} endpoints, and {@code ca}, {@code cert}, {@code key} and {@code
+ * #resolveHealthy healthy} endpoints, and {@code ca}, {@code cert}, {@code cert-key} and {@code
  * token-file} name the files that secure the connection to the store.
  *
  * <ul>

@@ -22,7 +22,7 @@ import java.util.Objects;
 record StoreTarget(Store store, String service, boolean healthy) {
   private static final String CA = "ca";
   private static final String CERT = "cert";
-  private static final String KEY = "key";
+  private static final String KEY = "cert-key";
   private static final String TOKEN_FILE = "token-file";
   private static final String HEALTHY = "healthy";
   private static final List<String> PARAMETERS = List.of(CA, CERT, KEY, TOKEN_FILE, HEALTHY);
@@ -70,7 +70,8 @@ record StoreTarget(Store store, String service, boolean healthy) {
     Map<String, String> given = parameters(Objects.requireNonNullElse(target.getRawQuery(), ""));
     String healthy = Objects.requireNonNullElse(given.remove(HEALTHY), "false");
     require(healthy.matches("true|false"), "must set healthy to true or false");
-    require(given.containsKey(CERT) == given.containsKey(KEY), "must set cert and key together");
+    require(
+        given.containsKey(CERT) == given.containsKey(KEY), "must set cert and cert-key together");
     require(given.isEmpty() || given.containsKey(CA), "must set ca, because credentials need TLS");
     return new StoreTarget(
         new Store(path.substring(1, split), Map.copyOf(given)),

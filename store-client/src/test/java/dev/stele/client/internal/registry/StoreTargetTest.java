@@ -27,7 +27,7 @@ final class StoreTargetTest {
     "stele:///a:1?token=SECRET, must be stele:///",
     "stele:///a:1/web?SECRET, only the parameters",
     "stele:///a:1/web?token-file=SECRET, must set ca",
-    "stele:///a:1/web?ca=a&key=SECRET, cert and key together",
+    "stele:///a:1/web?ca=a&cert-key=SECRET, cert and cert-key together",
     "stele:///a:1/web?ca=a&ca=b, ca twice",
     "stele:///a:1/web?ca=, no value for ca",
     "stele:///a:1/web?healthy=yes, true or false",
