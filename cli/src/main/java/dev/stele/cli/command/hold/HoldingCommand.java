@@ -6,6 +6,7 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
 import dev.stele.client.LeaseStatus;
 import dev.stele.client.error.FencedException;
@@ -54,6 +55,15 @@ public abstract class HoldingCommand extends StoreCommand {
       Map<String, String> environment,
       Supplier<CompletableFuture<LeaseChange>> giveUp) {}
 
+  /** An action that can fail the command. */
+  protected interface Step {
+    void run() throws Exception;
+  }
+
+  private interface Wait<T> {
+    void on(T source) throws Exception;
+  }
+
   /**
    * Runs {@code program} under the lease, and releases the lease when the program exits.
    *
@@ -62,15 +72,56 @@ public abstract class HoldingCommand extends StoreCommand {
    *     about to be lost
    */
   protected final int runUnder(Holding holding, List<String> program) throws Exception {
+    Watchdog watchdog = start(holding, program);
+    return supervise(
+        watchdog,
+        signals -> watch(watchdog, holding.lease(), signals),
+        () -> giveUp(holding, watchdog.wasOverdue() ? ended(watchdog.exitCode()) : ""));
+  }
+
+  /**
+   * Runs {@code program} without a lease; if it is empty, waits for Ctrl-C or SIGTERM.
+   *
+   * @param poll called several times a second. An exception stops the program
+   * @param giveUp called at a regular end, before this process exits
+   * @return the exit code
+   */
+  protected final int runBeside(List<String> program, Step poll, Step giveUp) throws Exception {
+    if (program.isEmpty()) {
+      return stay(
+          asked -> {
+            CountDownLatch ended = new CountDownLatch(1);
+            CompletableFuture<?> unused = asked.thenRun(ended::countDown);
+            do {
+              poll.run();
+            } while (!ended.await(MAX_POLL_MILLIS, TimeUnit.MILLISECONDS));
+          },
+          giveUp);
+    }
+    Watchdog watchdog = Watchdog.start(program, Map.of(), Duration.ZERO, GRACE);
+    return supervise(
+        watchdog,
+        signals -> {
+          do {
+            poll.run();
+            watchdog.until(Watchdog.bootMillis() + LeaseOptions.MAX_DURATION.toMillis());
+            signals.poll();
+          } while (!watchdog.awaitEnd(Duration.ofMillis(MAX_POLL_MILLIS)));
+        },
+        giveUp);
+  }
+
+  private int supervise(Watchdog watchdog, Wait<ForwardedSignals> untilExit, Step giveUp)
+      throws Exception {
     CountDownLatch done = new CountDownLatch(1);
-    try (Watchdog watchdog = start(holding, program)) {
+    try (watchdog) {
       Thread shutdownHook = new Thread(() -> end(watchdog, done), "end-command");
       Runtime.getRuntime().addShutdownHook(shutdownHook);
       try {
         try (ForwardedSignals signals = new ForwardedSignals(name -> pass(watchdog, name))) {
-          watch(watchdog, holding.lease(), signals);
+          untilExit.on(signals);
         }
-        giveUp(holding, watchdog.wasOverdue() ? ended(watchdog.exitCode()) : "");
+        giveUp.run();
       } finally {
         unhook(shutdownHook);
       }
@@ -86,6 +137,12 @@ public abstract class HoldingCommand extends StoreCommand {
    * @throws CliException if the lease was lost
    */
   protected final int stayUnder(Holding holding) throws Exception {
+    return stay(
+        asked -> await(CompletableFuture.anyOf(holding.lease().lost(), asked)),
+        () -> giveUp(holding, ""));
+  }
+
+  private int stay(Wait<CompletableFuture<Void>> untilAsked, Step giveUp) throws Exception {
     CompletableFuture<Void> asked = new CompletableFuture<>();
     CountDownLatch done = new CountDownLatch(1);
     Thread shutdownHook =
@@ -99,8 +156,8 @@ public abstract class HoldingCommand extends StoreCommand {
     try {
       // After the hook is added, because a caller may send SIGTERM as soon as it sees the output.
       terminal().out().flush();
-      await(CompletableFuture.anyOf(holding.lease().lost(), asked));
-      giveUp(holding, "");
+      untilAsked.on(asked);
+      giveUp.run();
     } finally {
       done.countDown();
       unhook(shutdownHook);

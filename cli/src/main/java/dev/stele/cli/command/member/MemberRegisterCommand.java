@@ -8,11 +8,14 @@ import dev.stele.cli.Require;
 import dev.stele.cli.UnsignedArgument;
 import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.cli.output.Json;
+import dev.stele.client.KeptMember;
+import dev.stele.client.LeaseHandle;
 import dev.stele.client.MemberHandle;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.MemberQuery;
 import dev.stele.client.Registration;
 import dev.stele.client.StoreClient;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.kind.Endpoint;
 import dev.stele.client.kind.Member;
@@ -21,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -41,13 +45,17 @@ import picocli.CommandLine.Parameters;
           + " STELE_LEASE and its fencing token in STELE_TOKEN. If the lease is lost, it"
           + " is stopped as by 'stele lease hold'.",
       "",
+      "With --keep, a lost lease ends neither this program nor COMMAND. COMMAND starts at"
+          + " once and gets none of these variables, because each incarnation has its own.",
+      "",
       "Exits with COMMAND's code (128 plus the signal number if it was killed), or"
           + " with 1 if the incarnation is too low or the lease was lost."
     },
     footer = {
       "  stele member register rack1/node7 --address 10.0.0.7:9000 --capacity slots=8 --label"
           + " zone=b",
-      "  stele member register web-3 --address 10.0.0.7:9000 --endpoint web=10.0.0.7:8080 -- ./web",
+      "  stele member register web-3 --keep --address 10.0.0.7:9000 --endpoint web=10.0.0.7:8080"
+          + " -- ./web",
       "  stele member register node7 --address h:1 --incarnation 12 --wait 1m -- sh -c 'stele claim"
           + " next shards --lease $STELE_LEASE:$STELE_TOKEN; exec ./worker'"
     })
@@ -101,6 +109,13 @@ public final class MemberRegisterCommand extends HoldingCommand {
       description = "A service endpoint to register with the member. May be repeated.")
   private Map<String, String> endpoints = Map.of();
 
+  @Option(
+      names = "--keep",
+      description =
+          "Wait for the store if it is down, and register again whenever the lease is lost."
+              + " If another process takes the name, wait until that registration ends.")
+  private boolean keep;
+
   @Mixin private MemberOptions reported = new MemberOptions();
 
   private Registration registration = Registration.of("", "");
@@ -109,6 +124,11 @@ public final class MemberRegisterCommand extends HoldingCommand {
   protected void prepare() {
     Require.leaseDuration("--ttl", ttl);
     Require.leaseDuration("--wait", wait);
+    if (keep && (incarnation != 0 || !wait.isZero())) {
+      throw CliException.badInput(
+          "--keep",
+          "cannot be combined with --incarnation or --wait: the store numbers each registration");
+    }
     if (incarnation == 0 && !wait.isZero()) {
       throw CliException.badInput(
           "--wait",
@@ -129,6 +149,11 @@ public final class MemberRegisterCommand extends HoldingCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
+    if (keep) {
+      try (KeptMember member = keepRegistered(client)) {
+        return runBeside(command, new Progress(member), member::close);
+      }
+    }
     MemberHandle member = register(client);
     String life = Long.toUnsignedString(member.incarnation());
     Holding holding =
@@ -136,14 +161,63 @@ public final class MemberRegisterCommand extends HoldingCommand {
     if (!command.isEmpty()) {
       return runUnder(holding, command);
     }
-    ObjectNode document = Json.object().put("name", name);
-    document.set("incarnation", Json.unsigned(member.incarnation()));
-    document.set("lease", Json.lease(member.lease().ref()));
-    show(
-        document.put("ttlMillis", member.lease().ttl().toMillis()),
-        "member/" + name + ", incarnation " + life + ", token " + member.lease().token(),
-        "registered until this command exits; TTL " + Durations.show(member.lease().ttl()));
+    showRegistered(member.incarnation(), member.lease());
     return stayUnder(holding);
+  }
+
+  private void showRegistered(long number, LeaseHandle lease) {
+    ObjectNode document = Json.object().put("name", name);
+    document.set("incarnation", Json.unsigned(number));
+    document.set("lease", Json.lease(lease.ref()));
+    String life = Long.toUnsignedString(number);
+    show(
+        document.put("ttlMillis", lease.ttl().toMillis()),
+        "member/" + name + ", incarnation " + life + ", token " + lease.token(),
+        "registered until this command exits; TTL " + Durations.show(lease.ttl()));
+  }
+
+  private KeptMember keepRegistered(StoreClient client) {
+    try {
+      return client.members().keepRegistered(registration);
+    } catch (IllegalArgumentException invalid) {
+      throw CliException.badInput("registration", "is invalid: " + invalid.getMessage());
+    }
+  }
+
+  /** Prints each incarnation and problem once. Fails if the first registration is rejected. */
+  private final class Progress implements Step {
+    private final KeptMember member;
+    private final CompletableFuture<?> first;
+    private long shown;
+    private List<String> failing = List.of();
+
+    Progress(KeptMember member) {
+      this.member = member;
+      this.first = member.registered();
+    }
+
+    @Override
+    public void run() throws Exception {
+      if (first.isDone()) {
+        await(first);
+      }
+      List<Problem> problems = member.problems();
+      problems.stream()
+          .filter(problem -> !failing.contains(problem.step()))
+          .forEach(problem -> note("member/" + name + " " + problem));
+      failing = problems.stream().map(Problem::step).toList();
+      member.current().filter(now -> now.number() != shown).ifPresent(this::print);
+    }
+
+    private void print(KeptMember.Incarnation now) {
+      shown = now.number();
+      if (command.isEmpty()) {
+        showRegistered(now.number(), now.lease());
+        terminal().out().flush();
+      } else {
+        note("member/" + name + " is registered as incarnation " + now.number());
+      }
+    }
   }
 
   private MemberHandle register(StoreClient client) throws Exception {
