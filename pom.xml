@@ -122,6 +122,11 @@
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-framework.version>6.2.19</spring-framework.version>
     <spring-boot-4.version>4.1.3</spring-boot-4.version>
+    <spring-cloud-commons.version>4.3.0</spring-cloud-commons.version>
+    <reactor.version>3.7.19</reactor.version>
+    <!-- The release trains that tests use with Boot 3.5 and 4. -->
+    <spring-cloud.version>2025.0.0</spring-cloud.version>
+    <spring-cloud-boot-4.version>2025.1.5</spring-cloud-boot-4.version>
     <spring-integration.version>6.5.10</spring-integration.version>
     <shedlock.version>6.10.0</shedlock.version>
     <shedlock-7.version>7.9.0</shedlock-7.version>

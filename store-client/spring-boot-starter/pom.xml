@@ -36,6 +36,24 @@
 
     <!-- Used if the application has them. -->
     <dependency>
+      <groupId>org.springframework.cloud</groupId>
+      <artifactId>spring-cloud-commons</artifactId>
+      <version>${spring-cloud-commons.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.cloud</groupId>
+      <artifactId>spring-cloud-context</artifactId>
+      <version>${spring-cloud-commons.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>io.projectreactor</groupId>
+      <artifactId>reactor-core</artifactId>
+      <version>${reactor.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
       <version>${shedlock.version}</version>
@@ -190,6 +208,8 @@
             <stele.version>${project.version}</stele.version>
             <spring-boot.version>${spring-boot.version}</spring-boot.version>
             <spring-boot-4.version>${spring-boot-4.version}</spring-boot-4.version>
+            <spring-cloud.version>${spring-cloud.version}</spring-cloud.version>
+            <spring-cloud-boot-4.version>${spring-cloud-boot-4.version}</spring-cloud-boot-4.version>
             <older-spring-boot.version>${older-spring-boot.version}</older-spring-boot.version>
             <shedlock.version>${shedlock.version}</shedlock.version>
             <shedlock-7.version>${shedlock-7.version}</shedlock-7.version>

@@ -3,6 +3,7 @@ package dev.stele.spring;
 
 import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
+import dev.stele.spring.internal.HealthDetails;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.ObjectProvider;
@@ -66,9 +67,13 @@ public class SteleAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean(name = "steleHealthIndicator")
     org.springframework.boot.actuate.health.HealthIndicator steleHealthIndicator(
-        StoreClient client, SteleLifecycle lifecycle, SteleProperties properties) {
+        StoreClient client,
+        SteleLifecycle lifecycle,
+        SteleProperties properties,
+        ObjectProvider<HealthDetails> more) {
       return () -> {
         SteleHealth health = SteleHealth.check(client, lifecycle, properties.healthTimeout());
+        more.forEach(bean -> bean.addTo(health.details()));
         return org.springframework.boot.actuate.health.Health.status(health.up() ? "UP" : "DOWN")
             .withDetails(health.details())
             .build();
@@ -84,9 +89,13 @@ public class SteleAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean(name = "steleHealthIndicator")
     org.springframework.boot.health.contributor.HealthIndicator steleHealthIndicator(
-        StoreClient client, SteleLifecycle lifecycle, SteleProperties properties) {
+        StoreClient client,
+        SteleLifecycle lifecycle,
+        SteleProperties properties,
+        ObjectProvider<HealthDetails> more) {
       return () -> {
         SteleHealth health = SteleHealth.check(client, lifecycle, properties.healthTimeout());
+        more.forEach(bean -> bean.addTo(health.details()));
         return org.springframework.boot.health.contributor.Health.status(
                 health.up() ? "UP" : "DOWN")
             .withDetails(health.details())

@@ -54,7 +54,7 @@ public record SteleProperties(
   public record Tls(@Nullable String ca, @Nullable String cert, @Nullable String key) {}
 
   /** A builder with these settings. An invalid value fails with the name of its property. */
-  StoreClientBuilder builder() {
+  public StoreClientBuilder builder() {
     StoreClientBuilder client = StoreClient.builder().sessions(sessions).discovery(discovery);
     set("endpoints", endpoints, client::endpoints);
     set("request-timeout", requestTimeout, client::requestTimeout);

@@ -10,6 +10,7 @@ import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.controller.Term;
+import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.LocalCluster;
@@ -33,6 +34,7 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.env.Environment;
 
 /** An application with a controller and an elector, on the packaged client and test cluster. */
 @SpringBootTest(
@@ -43,6 +45,7 @@ import org.springframework.context.annotation.Import;
       "stele.health-timeout=2s",
       // Settings for production, which the test cluster overrides.
       "stele.embedded.node-id=n0",
+      "spring.config.import=stele:settings",
       "management.endpoint.health.group.readiness.include=steleNode",
       "stele.tls.ca=prod/ca.crt",
       "stele.tls.cert=prod/app.crt",
@@ -58,6 +61,7 @@ final class ApplicationIT {
   @Autowired private StoreClient client;
   @Autowired private SteleLifecycle lifecycle;
   @Autowired private LocalCluster cluster;
+  @Autowired private Environment environment;
   @Autowired private Billing billing;
   @Autowired private MeterRegistry meters;
   @Autowired private HealthIndicator steleHealthIndicator;
@@ -129,6 +133,15 @@ final class ApplicationIT {
     return await()
         .atMost(TIMEOUT)
         .until(steleHealthIndicator::health, health -> health.getStatus().equals(status));
+  }
+
+  @Test
+  void importsConfigurationFromTheTestCluster() {
+    client
+        .facts()
+        .put(Keys.config("settings"), ConfigDocument.text("application/yaml", "color: red"))
+        .join();
+    await().atMost(TIMEOUT).until(() -> "red".equals(environment.getProperty("color")));
   }
 
   @Test

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.config;
+
+import dev.stele.client.Fact;
+import dev.stele.client.Selector;
+import dev.stele.client.StoreClient;
+import dev.stele.client.replica.Replica;
+import dev.stele.client.replica.ReplicaStatus;
+import dev.stele.client.replica.ReplicaView;
+import dev.stele.client.replica.Verdict;
+import dev.stele.spring.config.ImportedDocument.Origin;
+import dev.stele.spring.internal.HealthDetails;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.PropertySource;
+import org.springframework.util.StringUtils;
+
+/**
+ * Follows each document with a replica whose validator applies it. A {@code LiveConfig} works the
+ * same way, but cannot apply the deletion of a profile's document. Thread-safe.
+ */
+final class ConfigRefresher implements SmartLifecycle, HealthDetails {
+  private static final Logger LOG = LoggerFactory.getLogger(ConfigRefresher.class);
+
+  private final StoreClient client;
+  private final SteleConfigProperties properties;
+  private final ConfigurableEnvironment environment;
+  private final Consumer<Set<String>> refreshBeans;
+  private final Map<String, ImportedDocument> documents = new ConcurrentHashMap<>();
+  private final Map<String, Replica> replicas = new ConcurrentHashMap<>();
+  private volatile @Nullable String cacheProblem;
+  private volatile boolean running;
+  private boolean retryScheduled;
+
+  ConfigRefresher(
+      StoreClient client,
+      SteleConfigProperties properties,
+      ConfigurableEnvironment environment,
+      Consumer<Set<String>> refreshBeans) {
+    this.client = client;
+    this.properties = properties;
+    this.environment = environment;
+    this.refreshBeans = refreshBeans;
+    for (PropertySource<?> source : environment.getPropertySources()) {
+      if (source instanceof ImportedDocument imported) {
+        documents.put(imported.key.text(), imported);
+      }
+    }
+  }
+
+  @Override
+  public synchronized void start() {
+    running = true;
+    // Only now have all beans accepted the documents.
+    writeCache();
+    documents.forEach(
+        (key, imported) -> {
+          if (imported.origin != Origin.STORE && !properties.deferred()) {
+            LOG.warn(
+                "could not import {} from Stele; starting {}",
+                key,
+                imported.origin == Origin.CACHE ? "with the cached version" : "without it");
+          }
+          if (properties.refresh()) {
+            replicas.put(
+                key,
+                client
+                    .replica(Selector.key(imported.key))
+                    .validator(view -> apply(key, view))
+                    .start());
+          }
+        });
+  }
+
+  private synchronized Verdict apply(String key, ReplicaView view) {
+    if (!running) {
+      return Verdict.refuse("the application is stopping");
+    }
+    ImportedDocument before = documents.get(key);
+    try {
+      ImportedDocument next =
+          before.with(view.get(before.key).map(Fact::body), Origin.STORE, environment);
+      replace(before, next);
+      documents.put(key, next);
+    } catch (RuntimeException e) {
+      LOG.warn("refused the new version of {}, and kept the last good one", key, e);
+      return Verdict.refuse(Objects.requireNonNullElse(e.getMessage(), e.toString()));
+    }
+    writeCache();
+    return Verdict.accept();
+  }
+
+  private void replace(ImportedDocument before, ImportedDocument next) {
+    Set<String> changed = next.difference(before);
+    environment.getPropertySources().replace(next.getName(), next);
+    if (changed.isEmpty()) {
+      return;
+    }
+    try {
+      refreshBeans.accept(changed);
+    } catch (RuntimeException refused) {
+      environment.getPropertySources().replace(before.getName(), before);
+      refreshBeans.accept(changed);
+      throw refused;
+    }
+    LOG.info("refreshed {} from {}", changed, next.key.text());
+  }
+
+  private void writeCache() {
+    if (!running || !StringUtils.hasText(properties.cacheFile())) {
+      return;
+    }
+    try {
+      CacheFile.write(Path.of(properties.cacheFile()), documents.values());
+      cacheProblem = null;
+    } catch (IOException e) {
+      if (cacheProblem == null) {
+        LOG.warn("cannot write stele.config.cache-file, and will try again", e);
+      }
+      cacheProblem = "cannot write " + properties.cacheFile() + ": " + e;
+      if (!retryScheduled) {
+        retryScheduled = true;
+        CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS).execute(this::retryCache);
+      }
+    }
+  }
+
+  private synchronized void retryCache() {
+    retryScheduled = false;
+    writeCache();
+  }
+
+  @Override
+  public void addTo(Map<String, Object> details) {
+    Map<String, Object> all = new TreeMap<>();
+    documents.forEach(
+        (key, imported) -> {
+          Map<String, Object> one = new LinkedHashMap<>();
+          one.put("source", imported.origin.name());
+          one.put("present", imported.document.isPresent());
+          Optional<ReplicaStatus> status =
+              Optional.ofNullable(replicas.get(key)).map(Replica::status);
+          status.flatMap(ReplicaStatus::refused).ifPresent(it -> one.put("refused", it.reason()));
+          status.flatMap(ReplicaStatus::trouble).ifPresent(it -> one.put("trouble", it));
+          all.put(key, one);
+        });
+    Optional.ofNullable(cacheProblem).ifPresent(it -> all.put("cacheProblem", it));
+    details.put("config", all);
+  }
+
+  @Override
+  public boolean isRunning() {
+    return running;
+  }
+
+  @Override
+  public void stop() {
+    // Waits for a refresh in progress, which must not overlap the destruction of beans.
+    synchronized (this) {
+      running = false;
+    }
+    replicas.values().forEach(Replica::close);
+    replicas.clear();
+  }
+}

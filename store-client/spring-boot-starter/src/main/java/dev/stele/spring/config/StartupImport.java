@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.config;
+
+import dev.stele.client.Fact;
+import dev.stele.client.Got;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.ConfigDocument;
+import dev.stele.spring.SteleProperties;
+import dev.stele.spring.config.ImportedDocument.Origin;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.ApplicationListener;
+import org.springframework.core.Ordered;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.Environment;
+import org.springframework.util.StringUtils;
+
+/** Reads the imported documents before any bean exists, with a client of its own. */
+final class StartupImport
+    implements ApplicationListener<ApplicationEnvironmentPreparedEvent>, Ordered {
+  /** After the local configuration is loaded, and before logging is configured. */
+  @Override
+  public int getOrder() {
+    return HIGHEST_PRECEDENCE + 15;
+  }
+
+  @Override
+  public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
+    ConfigurableEnvironment environment = event.getEnvironment();
+    List<ImportLocation> locations = ImportLocation.in(environment);
+    Binder binder = Binder.get(environment);
+    if (locations.isEmpty() || !binder.bind("stele.enabled", Boolean.class).orElse(true)) {
+      return;
+    }
+    SteleConfigProperties config = binder.bindOrCreate("stele.config", SteleConfigProperties.class);
+    boolean embedded =
+        binder.bind("stele.embedded", Bindable.mapOf(String.class, Object.class)).isBound()
+            && binder.bind("stele.embedded.enabled", Boolean.class).orElse(true);
+    if (embedded && !(config.deferred() && config.refresh())) {
+      throw new IllegalStateException(
+          "cannot import "
+              + locations.get(0)
+              + " at startup: the embedded node starts only after the configuration is loaded. Set stele.config.deferred=true and leave stele.config.refresh on, to get the documents once the cluster runs");
+    }
+    try (StoreClient client =
+        config.deferred()
+            ? null
+            : binder.bindOrCreate("stele", SteleProperties.class).builder().build()) {
+      // All are sent first, so that an outage costs one timeout.
+      List<Read> reads = new ArrayList<>();
+      for (ImportLocation location : locations) {
+        for (String name : location.documents(environment)) {
+          ImportedDocument unread =
+              new ImportedDocument(name, location.required && name.equals(location.name));
+          reads.add(
+              new Read(location, unread, client == null ? null : client.facts().get(unread.key)));
+        }
+      }
+      for (Read read : reads) {
+        ImportedDocument imported = read.finish(config, environment);
+        if (!environment.getPropertySources().contains(imported.getName())) {
+          environment.getPropertySources().addBefore(read.location.toString(), imported);
+        }
+      }
+    }
+  }
+
+  private record Read(
+      ImportLocation location,
+      ImportedDocument unread,
+      @Nullable CompletableFuture<Got<ConfigDocument>> response) {
+    /** The store's version, else the cached one, else none if the application can do without. */
+    ImportedDocument finish(SteleConfigProperties config, Environment environment) {
+      Throwable fatal = null;
+      try {
+        if (response != null) {
+          return unread.with(response.join().fact().map(Fact::body), Origin.STORE, environment);
+        }
+      } catch (CompletionException unreadable) {
+        fatal = location.required ? unreadable.getCause() : null;
+      } catch (IllegalArgumentException invalid) {
+        fatal = invalid;
+      }
+      String noCache = "stele.config.cache-file is not set";
+      try {
+        if (StringUtils.hasText(config.cacheFile())) {
+          return unread.with(
+              CacheFile.read(Path.of(config.cacheFile()), unread.key), Origin.CACHE, environment);
+        }
+      } catch (IOException | IllegalArgumentException e) {
+        noCache = e.toString();
+      }
+      if (fatal == null) {
+        return unread;
+      }
+      throw new IllegalStateException(
+          "cannot import "
+              + location
+              + ": "
+              + fatal.getMessage()
+              + " (no cached version: "
+              + noCache
+              + ")",
+          fatal);
+    }
+  }
+}

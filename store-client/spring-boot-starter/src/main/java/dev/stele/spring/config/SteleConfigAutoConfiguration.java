@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.config;
+
+import dev.stele.client.StoreClient;
+import java.util.Set;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
+import org.springframework.cloud.context.scope.refresh.RefreshScope;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+import org.springframework.util.ClassUtils;
+
+/** Keeps the documents of {@code spring.config.import=stele:NAME} up to date. */
+@AutoConfiguration
+@ConditionalOnProperty(name = "stele.enabled", matchIfMissing = true)
+@Conditional(SteleConfigAutoConfiguration.AnyImport.class)
+@EnableConfigurationProperties(SteleConfigProperties.class)
+public class SteleConfigAutoConfiguration {
+  static final class AnyImport implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return context.getEnvironment() instanceof ConfigurableEnvironment environment
+          && !ImportLocation.in(environment).isEmpty();
+    }
+  }
+
+  @Bean
+  ConfigRefresher steleConfigRefresher(
+      StoreClient client,
+      SteleConfigProperties properties,
+      ConfigurableApplicationContext context) {
+    boolean hasCloud =
+        ClassUtils.isPresent(
+            "org.springframework.cloud.context.scope.refresh.RefreshScope",
+            context.getClassLoader());
+    return new ConfigRefresher(
+        client,
+        properties,
+        context.getEnvironment(),
+        hasCloud ? changed -> CloudBeans.refresh(context, changed) : changed -> {});
+  }
+
+  /** Loaded only with spring-cloud-context. */
+  private static final class CloudBeans {
+    static void refresh(ConfigurableApplicationContext context, Set<String> changed) {
+      context.publishEvent(new EnvironmentChangeEvent(context, changed));
+      context.getBeanProvider(RefreshScope.class).ifAvailable(RefreshScope::refreshAll);
+      // Creates the beans now, so that a bad value fails the refresh instead of later requests.
+      for (String name : context.getBeanDefinitionNames()) {
+        BeanDefinition bean = context.getBeanFactory().getBeanDefinition(name);
+        if ("refresh".equals(bean.getScope()) && !bean.isLazyInit()) {
+          context.getBean(name);
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import static dev.stele.spring.CloudApplications.eventually;
+import static dev.stele.spring.CloudApplications.health;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.kind.ConfigDocument;
+import dev.stele.server.testing.FreePorts;
+import dev.stele.server.testing.LocalCluster;
+import dev.stele.spring.config.SteleConfigAutoConfiguration;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.cloud.autoconfigure.ConfigurationPropertiesRebinderAutoConfiguration;
+import org.springframework.cloud.autoconfigure.RefreshAutoConfiguration;
+import org.springframework.cloud.context.config.annotation.RefreshScope;
+import org.springframework.cloud.context.refresh.ContextRefresher;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+
+/** {@code spring.config.import=stele:NAME}. */
+final class ConfigImportIT {
+  private static final String IMPATIENT = "stele.request-timeout=300ms";
+
+  private static LocalCluster cluster;
+  private static StoreClient store;
+
+  @TempDir private Path directory;
+
+  @BeforeAll
+  static void startCluster() throws InterruptedException {
+    cluster = LocalCluster.start(1);
+    store = CloudApplications.client(cluster);
+  }
+
+  @AfterEach
+  void endOutage() throws InterruptedException {
+    cluster.mend();
+  }
+
+  @AfterAll
+  static void stopCluster() {
+    store.close();
+    cluster.close();
+  }
+
+  @ImportAutoConfiguration({
+    SteleAutoConfiguration.class,
+    SteleEmbeddedAutoConfiguration.class,
+    SteleConfigAutoConfiguration.class,
+    RefreshAutoConfiguration.class,
+    ConfigurationPropertiesRebinderAutoConfiguration.class
+  })
+  @EnableConfigurationProperties(Pool.class)
+  static class Application {
+    @Bean
+    @RefreshScope
+    IntSupplier limit(@Value("${limit:0}") int limit) {
+      return () -> limit;
+    }
+  }
+
+  @ConfigurationProperties("pool")
+  static class Pool {
+    volatile int size;
+
+    public void setSize(int size) {
+      this.size = size;
+    }
+  }
+
+  private static ConfigurableApplicationContext run(String location, String... properties) {
+    return CloudApplications.of(Application.class, cluster)
+        .properties(properties)
+        .run("--spring.config.import=" + location);
+  }
+
+  private static void put(String name, String text) {
+    store.facts().put(Keys.config(name), ConfigDocument.text("", text)).join();
+  }
+
+  private static String resolve(ConfigurableApplicationContext application, String text) {
+    return application.getEnvironment().resolvePlaceholders(text);
+  }
+
+  @Test
+  void laterProfilesAndImportsWinAndProfileDocumentsComeAndGo() {
+    put("shared", "{\n\t\"a\": \"shared\",\n\t\"z\": \"shared\"\n}");
+    put("p.properties", "a=Zürich\nb=base\nc=base");
+    put("p-prod.properties", "b=prod\nc=prod");
+    try (var app =
+        run(
+            "stele:shared;stele:p.properties,optional:stele:none",
+            "spring.profiles.active=prod,eu")) {
+      assertThat(resolve(app, "${z} ${a} ${b} ${c}")).isEqualTo("shared Zürich prod prod");
+      put("p-eu.properties", "c=eu");
+      eventually(() -> assertThat(resolve(app, "${b} ${c}")).isEqualTo("prod eu"));
+      store.facts().delete(Keys.config("p-prod.properties")).join();
+      put("none", "z: late");
+      eventually(() -> assertThat(resolve(app, "${b} ${z}")).isEqualTo("base late"));
+    }
+  }
+
+  @Test
+  void usesTheEndpointsOfALocalProfileAndTheActivePartsOfADocument() throws IOException {
+    String part = "\n---\nspring.config.activate.on-profile: ";
+    put("parts", "a: store\nl: [1, 2]" + part + "prod\nl: [3]" + part + "dev\na: dev");
+    Files.writeString(
+        directory.resolve("application.properties"),
+        "a=local\nstele.endpoints=:\nspring.config.import=stele:parts");
+    Files.writeString(
+        directory.resolve("application-prod.properties"),
+        "stele.endpoints=" + cluster.endpoints().get(0));
+    try (var app =
+        CloudApplications.of(Application.class, cluster)
+            .profiles("prod")
+            .run("--spring.config.location=" + directory.toUri())) {
+      assertThat(resolve(app, "${a} ${l[0]} ${l[1]:none}")).isEqualTo("store 3 none");
+    }
+  }
+
+  @Test
+  void refreshesBeansAndKeepsTheLastGoodDocument() {
+    put("live", "pool.size: 1\nlimit: 1");
+    try (var app = run("stele:live")) {
+      Supplier<String> state =
+          () ->
+              resolve(app, "${limit}")
+                  + app.getBean(Pool.class).size
+                  + app.getBean("limit", IntSupplier.class).getAsInt();
+      assertThat(state.get()).isEqualTo("111");
+      put("live", "pool.size: 2\nlimit: 2");
+      eventually(() -> assertThat(state.get()).isEqualTo("222"));
+      Map.of(
+              "password: [hunter2",
+              "flow sequence",
+              "limit=3",
+              "expected a YAML or JSON mapping",
+              "spring.profiles.active: x",
+              "local configuration",
+              "pool.size: many\nlimit: 3",
+              "Could not bind",
+              "pool.size: 3\nlimit: many",
+              "scopedTarget.limit")
+          .forEach(
+              (document, reason) -> {
+                put("live", document);
+                eventually(
+                    () -> assertThat(health(app)).contains(reason).doesNotContain("hunter2"));
+                assertThat(state.get()).isEqualTo("222");
+              });
+      store.facts().delete(Keys.config("live")).join();
+      eventually(() -> assertThat(health(app)).contains("config/live does not exist"));
+      app.getBean(ContextRefresher.class).refresh();
+      assertThat(state.get()).isEqualTo("222");
+      put("live", "pool.size: 4\nlimit: 4");
+      eventually(() -> assertThat(health(app)).doesNotContain("refused"));
+      assertThat(state.get()).isEqualTo("444");
+    }
+  }
+
+  @Test
+  void startsFromTheCacheOnlyIfTheStoreHasNothingBetter() throws Exception {
+    String cache = "stele.config.cache-file=" + directory.resolve("cache");
+    for (String version : List.of("1", "2")) {
+      put("cached", "a: " + version);
+      try (var app = run("stele:cached", cache, "stele.config.refresh=false")) {
+        assertThat(resolve(app, "${a}")).isEqualTo(version);
+      }
+    }
+    put("cached", "a: [");
+    try (var app = run("stele:cached", cache)) {
+      eventually(() -> assertThat(health(app)).contains("malformed"));
+      assertThat(resolve(app, "${a}")).isEqualTo("2");
+    }
+    put("cached", "a: 3");
+    cluster.stop(0);
+    assertThatThrownBy(() -> run("stele:cached", IMPATIENT))
+        .hasMessageContaining("stele.config.cache-file is not set")
+        .hasCauseInstanceOf(UnavailableException.class);
+    assertThatThrownBy(() -> run("stele:cached", IMPATIENT, cache, "spring.profiles.active=new"))
+        .hasMessageContaining("no intact copy of config/cached-new");
+    try (var app = run("stele:cached", cache, IMPATIENT);
+        var optional = run("optional:stele:cached", IMPATIENT)) {
+      assertThat(resolve(app, "${a}")).isEqualTo("2");
+      assertThat(health(app)).contains("source=CACHE");
+      assertThat(health(optional)).contains("source=NONE");
+      cluster.restart(0);
+      eventually(
+          () -> assertThat(resolve(app, "${a}") + resolve(optional, "${a}")).isEqualTo("33"));
+    }
+  }
+
+  @Test
+  void reportsAndRetriesAFailedCacheWrite() throws IOException {
+    Path obstacle = Files.createFile(directory.resolve("obstacle"));
+    try (var app =
+        run(
+            "optional:stele:absent",
+            "stele.config.refresh=false",
+            "stele.config.cache-file=" + obstacle.resolve("cache"))) {
+      assertThat(health(app)).contains("cacheProblem");
+      Files.delete(obstacle);
+      eventually(() -> assertThat(health(app)).doesNotContain("cacheProblem"));
+      assertThat(obstacle.resolve("cache")).exists();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "stele:, name one document",
+    "stele://a/b, stele.endpoints",
+    "stele:absent, config/absent does not exist",
+    "stele:bad, config/bad is malformed",
+    "optional:stele:bad, config/bad is malformed"
+  })
+  void aMistakeFailsTheStartWithItsCause(String location, String cause) {
+    put("bad", "a: [");
+    assertThatThrownBy(() -> run(location)).hasMessageContaining(cause);
+  }
+
+  @Test
+  void anEmbeddedNodeNeedsADeferredImport() {
+    int port = FreePorts.findRow(3);
+    Supplier<SpringApplicationBuilder> embedded =
+        () ->
+            CloudApplications.of(Application.class, cluster)
+                .properties(
+                    "spring.config.import=stele:own",
+                    "stele.embedded.data-dir=" + directory,
+                    "stele.embedded.nodes=n0=127.0.0.1:" + port + "/127.0.0.1:" + (port + 1),
+                    "stele.endpoints=127.0.0.1:" + port,
+                    "stele.embedded.settings.raft.min-free-space=0B",
+                    "stele.embedded.settings.storage.reserve=0B");
+    assertThatThrownBy(() -> embedded.get().run())
+        .hasMessageContaining("stele.config.deferred=true");
+    try (var app = embedded.get().run("--stele.config.deferred=true")) {
+      app.getBean(StoreClient.class)
+          .facts()
+          .put(Keys.config("own"), ConfigDocument.text("text/x-java-properties", "pool.size=7"))
+          .join();
+      eventually(() -> assertThat(app.getBean(Pool.class).size).isEqualTo(7));
+    }
+  }
+}
