@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.kind.FactKind;
+import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 
 /**
@@ -19,7 +21,7 @@ public final class FactKey<T> {
   private FactKey(FactKind<T> kind, String text) {
     this.kind = Objects.requireNonNull(kind, "kind");
     this.text = Objects.requireNonNull(text, "text");
-    this.utf8 = Utf8.encode("key", text);
+    this.utf8 = Names.text("key", text).getBytes(StandardCharsets.UTF_8);
   }
 
   /**
@@ -28,7 +30,7 @@ public final class FactKey<T> {
    * @throws IllegalArgumentException if the name is not well-formed Unicode
    */
   public static <T> FactKey<T> of(FactKind<T> kind, String name) {
-    return new FactKey<>(kind, kind.name() + "/" + name);
+    return new FactKey<>(kind, kind.name() + "/" + Objects.requireNonNull(name, "name"));
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.check.Names;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -43,7 +44,7 @@ public final class LeaseOptions {
    * @throws IllegalArgumentException if the name is not well-formed Unicode
    */
   public LeaseOptions holder(String name) {
-    Utf8.check("holder", name);
+    Names.text("holder", name);
     return new LeaseOptions(ttl, Optional.of(name), metadata, wait);
   }
 

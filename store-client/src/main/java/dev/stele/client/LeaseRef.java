@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.check.Names;
+
 /**
  * A lease's name with one holder's fencing token.
  *
@@ -9,6 +11,6 @@ package dev.stele.client;
  */
 public record LeaseRef(String name, long token) {
   public LeaseRef {
-    Utf8.check("lease name", name);
+    Names.text("lease name", name);
   }
 }

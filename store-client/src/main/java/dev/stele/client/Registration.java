@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.kind.Endpoint;
 import dev.stele.client.kind.Member;
 import java.time.Duration;
@@ -31,7 +32,7 @@ public record Registration(
    *     LeaseOptions#MAX_DURATION}
    */
   public Registration {
-    Objects.requireNonNull(name, "name");
+    Names.text("name", name);
     Objects.requireNonNull(member, "member");
     ttl = LeaseOptions.ttl(ttl).ttl();
     endpoints = List.copyOf(endpoints);

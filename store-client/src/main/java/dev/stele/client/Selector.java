@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.check.Names;
+
 /**
  * Selects keys. Keys are ordered by their UTF-8 bytes. Text that is not well-formed Unicode is
  * rejected with an IllegalArgumentException.
@@ -35,15 +37,15 @@ public sealed interface Selector {
   /** See {@link Selector#prefix}. */
   record Prefix(String prefix) implements Selector {
     public Prefix {
-      Utf8.check("prefix", prefix);
+      Names.text("prefix", prefix);
     }
   }
 
   /** See {@link Selector#range}. */
   record Range(String from, String to) implements Selector {
     public Range {
-      Utf8.check("from", from);
-      Utf8.check("to", to);
+      Names.text("from", from);
+      Names.text("to", to);
     }
   }
 }

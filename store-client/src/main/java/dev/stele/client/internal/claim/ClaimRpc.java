@@ -8,6 +8,7 @@ import dev.stele.client.internal.call.PendingReleases;
 import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod.ClaimMethods;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.codec.Requests;
 import dev.stele.client.internal.transport.Route;
 import dev.stele.client.kind.Claim;
@@ -34,6 +35,7 @@ final class ClaimRpc {
   }
 
   CompletableFuture<ClaimGrant> next(String pool, LeaseRef lease) {
+    Names.text("the pool name", pool);
     return rpcClient.call(
         new RpcCall<>(
             ClaimMethods.NEXT_CLAIM,

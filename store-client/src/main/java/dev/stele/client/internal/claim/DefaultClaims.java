@@ -22,6 +22,7 @@ import dev.stele.client.error.FencedException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.PendingGrants;
 import dev.stele.client.internal.call.RpcClient;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.facts.LeaseGuards;
 import dev.stele.client.internal.watch.Watches;
@@ -66,7 +67,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
 
   @Override
   public CompletableFuture<Integer> add(String pool, Collection<String> items) {
-    return new BulkAdd(facts, pool, items).start();
+    return new BulkAdd(facts, Names.text("the pool name", pool), items).start();
   }
 
   @Override

@@ -2,6 +2,7 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.internal.call.PendingReleases;
+import dev.stele.client.internal.check.ClientClosed;
 import dev.stele.client.internal.concurrent.BoundedWait;
 import java.util.HashMap;
 import java.util.List;
@@ -27,15 +28,25 @@ final class Closer {
 
   private final PendingReleases releases;
   private final Set<Component> open = ConcurrentHashMap.newKeySet();
+  private volatile boolean closed;
 
   Closer(PendingReleases releases) {
     this.releases = releases;
   }
 
-  /** Registers {@code component} to be closed with the client, and returns it. */
+  /** Registers {@code component} to be closed with the client. Throws if that has happened. */
   <P extends Component> P add(P component) {
     open.add(component);
+    if (closed) {
+      stop(List.of(component), true);
+      throw ClientClosed.exception();
+    }
     return component;
+  }
+
+  /** Makes {@link #add} fail from now on. */
+  void refuseMore() {
+    closed = true;
   }
 
   /** Lets the work drain, unless this thread is interrupted. */
@@ -46,6 +57,7 @@ final class Closer {
 
   /** Interrupts all work. The caller waits for the releases. */
   void closeAll() {
+    refuseMore();
     stop(List.copyOf(open), true);
   }
 

@@ -23,6 +23,7 @@ import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.PendingReleases;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.ControllerContext.Spec;
 import dev.stele.client.internal.controller.ControllerContext.Sweep;
@@ -59,6 +60,7 @@ public final class Controllers implements AutoCloseable {
   private final SharedLeases sharedLeases = new SharedLeases();
   private final ReportName.Users reportNames = new ReportName.Users();
   private final Set<DefaultOutbox> outboxes = ConcurrentHashMap.newKeySet();
+  private volatile boolean closed;
 
   /**
    * Controllers on this machine's threads.
@@ -163,7 +165,7 @@ public final class Controllers implements AutoCloseable {
 
   /** Returns a builder for an elector on a lease. */
   public ElectorBuilder elector(String lease) {
-    return new DefaultElectorBuilder(this, Objects.requireNonNull(lease, "lease"));
+    return new DefaultElectorBuilder(this, Names.name("the lease name", lease));
   }
 
   /**
@@ -182,7 +184,7 @@ public final class Controllers implements AutoCloseable {
 
   /** Returns a builder for the workers of a pool. */
   public WorkersBuilder workers(String pool) {
-    return new DefaultWorkersBuilder(this, Objects.requireNonNull(pool, "pool"));
+    return new DefaultWorkersBuilder(this, Names.name("the pool name", pool));
   }
 
   private static final class DefaultWorkersBuilder implements WorkersBuilder {
@@ -264,6 +266,9 @@ public final class Controllers implements AutoCloseable {
   public Outbox outbox() {
     DefaultOutbox outbox = new DefaultOutbox(client.facts(), time, outboxes::remove);
     outboxes.add(outbox);
+    if (closed) {
+      outbox.close();
+    }
     return outbox;
   }
 
@@ -275,6 +280,8 @@ public final class Controllers implements AutoCloseable {
   /** Stops everything that would wait forever once the client is closed. */
   @Override
   public void close() {
+    closed = true;
+    closer.refuseMore();
     outboxes.forEach(DefaultOutbox::close);
   }
 
@@ -338,11 +345,13 @@ public final class Controllers implements AutoCloseable {
       this.controllers = controllers;
       this.name = name;
       this.kind = kind;
+      Names.prefix(kind.name(), namePrefix);
       this.sources = new KeySources(kind, namePrefix);
     }
 
     @Override
     public ControllerBuilder<T> owns(FactKind<?> owned, String namePrefix) {
+      Names.prefix(owned.name(), namePrefix);
       sources.ownNames(owned, namePrefix);
       return this;
     }
@@ -350,6 +359,7 @@ public final class Controllers implements AutoCloseable {
     @Override
     public <S> ControllerBuilder<T> wakes(
         FactKind<S> read, String namePrefix, Function<? super Fact<S>, Set<String>> names) {
+      Names.prefix(read.name(), namePrefix);
       sources.names(read, namePrefix, Objects.requireNonNull(names, "names"));
       return this;
     }
@@ -467,6 +477,10 @@ public final class Controllers implements AutoCloseable {
               pause,
               Optional.ofNullable(sweep),
               Optional.ofNullable(effects));
+      if (maxAge == null || effects != null) {
+        // Otherwise the name is not part of any key.
+        Names.name("the controller's lease name", spec.lease());
+      }
       Optional<ReportName> reports =
           Optional.ofNullable(watcher)
               .map(it -> new ReportName(client, controllers.reportNames, spec, it, maxAge == null));

@@ -8,14 +8,17 @@ import dev.stele.client.LeaseLoss;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.LeaseState;
 import dev.stele.client.LeaseStatus;
+import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.SharedCall;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.EpochTracker;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -39,6 +42,7 @@ import org.jspecify.annotations.Nullable;
  * LeaseHandle} are called only in that context.
  */
 final class DefaultLeaseHandle implements LeaseHandle {
+  private static final int MAX_HOLDER_BYTES = 256;
   private static final Log LOG = Log.of(DefaultLeaseHandle.class);
 
   /** A blocked listener misses further renewals, so that its queue stays bounded. */
@@ -111,6 +115,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
 
   @Override
   public void addListener(LeaseListener listener) {
+    Objects.requireNonNull(listener, "listener");
     SerialExecutor serialExecutor =
         new SerialExecutor(
             threads.listeners(),
@@ -246,6 +251,13 @@ final class DefaultLeaseHandle implements LeaseHandle {
 
   @Override
   public CompletableFuture<LeaseChange> handOver(String to) {
+    int bytes = Names.text("the holder", to).getBytes(StandardCharsets.UTF_8).length;
+    if (bytes < 1 || bytes > MAX_HOLDER_BYTES) {
+      // The store would reject it too, but this handle would be lost by then.
+      String message = "the holder must be 1 to " + MAX_HOLDER_BYTES + " bytes, but is " + bytes;
+      return ClientFuture.failed(
+          new InvalidRequestException(Reason.INVALID_FIELD, message, "to", null));
+    }
     return end(LeaseLoss.HANDED_OVER, () -> calls.handOver(ref, to));
   }
 

@@ -14,6 +14,7 @@ import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.RpcClient;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.lease.LeaseAcquisition.WaitingAcquire;
 import dev.stele.client.internal.transport.EndpointConnection;
@@ -163,7 +164,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
             requestScheduler,
             () -> closed,
             renewable,
-            name,
+            Names.text("the lease name", name),
             options.holder().orElseGet(self::text),
             options,
             rpcClient.timeoutNanos());
@@ -215,17 +216,17 @@ public final class DefaultLeases implements Leases, AutoCloseable {
 
   @Override
   public CompletableFuture<LeaseChange> handOver(LeaseRef lease, String to) {
-    return calls.handOver(lease, to);
+    return calls.handOver(lease, Names.text("the holder", to));
   }
 
   @Override
   public CompletableFuture<Optional<LeaseInfo>> get(String name) {
-    return calls.get(name);
+    return calls.get(Names.text("the lease name", name));
   }
 
   @Override
   public CompletableFuture<LeasePage> list(String prefix, int limit, String after) {
-    return calls.list(prefix, limit, after);
+    return calls.list(Names.text("prefix", prefix), limit, Names.text("after", after));
   }
 
   /** Loses the leases of {@code epoch}: the store ended them when it was restored. Any thread. */

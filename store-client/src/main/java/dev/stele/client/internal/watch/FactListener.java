@@ -8,10 +8,12 @@ import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchEvent;
 import dev.stele.client.WatchInitial;
 import dev.stele.client.WatchListener;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.FactKind;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -48,8 +50,9 @@ public final class FactListener<T> implements WatchListener {
       Consumer<? super FactEvent<T>> listener,
       boolean deletes,
       boolean restarts) {
+    Names.prefix(kind.name(), "");
     this.kind = kind;
-    this.listener = listener;
+    this.listener = Objects.requireNonNull(listener, "listener");
     this.deletes = deletes;
     // Without deletes, the keys would only accumulate.
     this.keepsKeys = restarts && deletes;

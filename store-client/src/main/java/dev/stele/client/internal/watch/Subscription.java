@@ -8,6 +8,7 @@ import dev.stele.client.WatchStatus;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
+import dev.stele.client.internal.check.ClientClosed;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.Backoff;
 import dev.stele.client.internal.transport.RetryPolicy;
@@ -121,7 +122,7 @@ public final class Subscription {
   void start() {
     handle.begin();
     if (connection.isClosed()) {
-      fail(Watches.closedClient());
+      fail(ClientClosed.exception());
     } else {
       connection.join(this);
     }

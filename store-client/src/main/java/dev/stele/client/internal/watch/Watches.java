@@ -7,7 +7,6 @@ import dev.stele.client.WatchBuilder;
 import dev.stele.client.WatchListener;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
-import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.concurrent.Scheduler;
@@ -167,10 +166,6 @@ public final class Watches implements AutoCloseable {
                 () ->
                     new RetryPolicy(endpoints, scheduler, Rules.watch(only, maxBackoff.toNanos())),
                 executor));
-  }
-
-  static UnavailableException closedClient() {
-    return new UnavailableException(Reason.NO_QUORUM, "the client is closed", null, null);
   }
 
   @Override
