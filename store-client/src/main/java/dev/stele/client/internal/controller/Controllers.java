@@ -58,6 +58,7 @@ public final class Controllers implements AutoCloseable {
   private final ObservationRegistry observations;
   private final Parts parts;
   private final SharedLeases sharedLeases = new SharedLeases();
+  private final RegistrationQueue registrations = new RegistrationQueue();
   private final ReportName.Users reportNames = new ReportName.Users();
   private final Set<DefaultOutbox> outboxes = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
@@ -177,7 +178,7 @@ public final class Controllers implements AutoCloseable {
     MemberSpec spec = MemberSpec.of(registration);
     Election election = election(registration.ttl(), threads("member", null));
     DefaultKeptMember member =
-        closer.add(new DefaultKeptMember(spec, client, restored, election, closer));
+        closer.add(new DefaultKeptMember(spec, client, restored, registrations, election, closer));
     member.begin();
     return member;
   }

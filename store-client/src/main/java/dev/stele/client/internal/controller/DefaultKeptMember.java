@@ -62,6 +62,7 @@ final class DefaultKeptMember extends Component implements KeptMember {
       MemberSpec spec,
       StoreClient client,
       Supplier<StoreClient> restored,
+      RegistrationQueue queue,
       Election election,
       Closer closer) {
     super(closer, election.threads(), null);
@@ -69,7 +70,7 @@ final class DefaultKeptMember extends Component implements KeptMember {
     this.wanted = new AtomicReference<>(spec);
     this.time = election.time();
     this.steps = new BackgroundSteps("member " + name, time);
-    this.tenure = new MemberTenure(client, restored, wanted::get, steps, lifecycle::failed);
+    this.tenure = new MemberTenure(client, restored, queue, wanted::get, steps, lifecycle::failed);
     Campaign.Seat seat =
         new Campaign.Seat(
             steps.owner(), Keys.member(name).text(), LeaseOptions.ttl(election.ttl()));

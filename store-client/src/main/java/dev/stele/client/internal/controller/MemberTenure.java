@@ -38,6 +38,7 @@ final class MemberTenure implements Tenure {
 
   private final StoreClient client;
   private final Supplier<StoreClient> restored;
+  private final RegistrationQueue queue;
   private final Supplier<MemberSpec> wanted;
   private final BackgroundSteps steps;
   private final Consumer<Throwable> onFailure;
@@ -56,11 +57,13 @@ final class MemberTenure implements Tenure {
   MemberTenure(
       StoreClient client,
       Supplier<StoreClient> restored,
+      RegistrationQueue queue,
       Supplier<MemberSpec> wanted,
       BackgroundSteps steps,
       Consumer<Throwable> onFailure) {
     this.client = client;
     this.restored = restored;
+    this.queue = queue;
     this.wanted = wanted;
     this.steps = steps;
     this.onFailure = onFailure;
@@ -126,8 +129,11 @@ final class MemberTenure implements Tenure {
 
     private CompletableFuture<Registered> run(StoreClient store) {
       Registered own = last;
-      if (own == null || replacesAnyHolder) {
+      if (replacesAnyHolder) {
         return register(store);
+      }
+      if (own == null) {
+        return registerWhenFree(store);
       }
       CompletableFuture<Boolean> stillHeld =
           send(() -> store.leases().renew(own.handle().lease().ref())).thenApply(ttl -> true);
@@ -163,18 +169,25 @@ final class MemberTenure implements Tenure {
     }
 
     private CompletableFuture<Registered> register(StoreClient store) {
+      return send(queue::enter)
+          .thenCompose(
+              turn -> registerNow(store).whenComplete((done, failure) -> endTurn(failure)));
+    }
+
+    private CompletableFuture<Registered> registerNow(StoreClient store) {
       MemberSpec spec = wanted.get();
-      CompletableFuture<MemberHandle> request =
-          send(() -> store.members().register(spec.registration()));
-      return recover(
-              request,
-              OutcomeUnknownException.class,
-              () -> {
-                // The holder may now be this process, with a token that it never learned.
-                replacesAnyHolder = true;
-                return request;
-              })
+      return send(() -> store.members().register(spec.registration()))
           .thenApply(handle -> new Registered(store, handle, spec));
+    }
+
+    private void endTurn(@Nullable Throwable failure) {
+      Throwable cause = failure == null ? null : ApplicationCode.unwrap(failure);
+      if (cause instanceof OutcomeUnknownException) {
+        // The holder may be this process, with a token that it never learned. If the first renewal
+        // was fenced, however, that registration has already ended.
+        replacesAnyHolder = !(cause.getCause() instanceof FencedException);
+      }
+      queue.leave(cause);
     }
 
     /** Sends a request that is cancelled together with this attempt. */
@@ -182,7 +195,12 @@ final class MemberTenure implements Tenure {
       if (result.isDone()) {
         return ClientFuture.failed(new CancellationException());
       }
-      CompletableFuture<T> sent = request.get();
+      CompletableFuture<T> sent;
+      try {
+        sent = request.get();
+      } catch (RuntimeException e) {
+        return ClientFuture.failed(e);
+      }
       CompletableFuture<?> unused =
           result.whenComplete(
               (lease, failure) -> {
