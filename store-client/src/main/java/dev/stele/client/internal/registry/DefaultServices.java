@@ -8,7 +8,8 @@ import dev.stele.client.ListOptions;
 import dev.stele.client.ServiceListener;
 import dev.stele.client.ServiceWatch;
 import dev.stele.client.Services;
-import dev.stele.client.Watch;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.facts.PrefixCache;
 import dev.stele.client.internal.facts.PrefixCache.Listener;
@@ -49,10 +50,9 @@ public final class DefaultServices implements Services {
 
   @Override
   public ServiceWatch watch(String service, ServiceListener listener) {
-    Watch watch =
-        PrefixCache.follow(
-            watches, Kinds.ENDPOINT, service + "/", new ChangeFilter(service, listener));
-    return watch::close;
+    ChangeFilter filter = new ChangeFilter(service, listener);
+    return filter.closing(
+        PrefixCache.follow(watches, Kinds.ENDPOINT, service + "/", filter)::close);
   }
 
   @Override
@@ -64,7 +64,8 @@ public final class DefaultServices implements Services {
 
   @Override
   public ServiceWatch watchHealthy(String service, ServiceListener listener) {
-    return HealthyEndpoints.follow(watches, service + "/", new ChangeFilter(service, listener));
+    ChangeFilter filter = new ChangeFilter(service, listener);
+    return filter.closing(HealthyEndpoints.follow(watches, service + "/", filter));
   }
 
   private <T> CompletableFuture<List<Fact<T>>> list(FactKind<T> kind, String prefix) {
@@ -97,10 +98,19 @@ public final class DefaultServices implements Services {
     private final String service;
     private final ServiceListener listener;
     private @Nullable Map<String, Endpoint> last;
+    private volatile boolean closedByCaller;
 
     ChangeFilter(String service, ServiceListener listener) {
       this.service = Names.name("the service", service);
       this.listener = Objects.requireNonNull(listener, "listener");
+    }
+
+    /** Returns the caller's handle of {@code watch}. */
+    ServiceWatch closing(ServiceWatch watch) {
+      return () -> {
+        closedByCaller = true;
+        watch.close();
+      };
     }
 
     @Override
@@ -119,7 +129,13 @@ public final class DefaultServices implements Services {
 
     @Override
     public void onEnd(Optional<Throwable> cause) {
-      cause.ifPresent(listener::onEnd);
+      if (!closedByCaller) {
+        listener.onEnd(
+            cause.orElseGet(
+                () ->
+                    new UnavailableException(
+                        Reason.NO_QUORUM, "the client is closed", null, null)));
+      }
     }
   }
 }
