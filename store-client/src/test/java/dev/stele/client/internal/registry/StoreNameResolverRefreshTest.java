@@ -69,7 +69,7 @@ final class StoreNameResolverRefreshTest {
                   }
                 })
             .build();
-    return new StoreNameResolverProvider(endpoints -> store, this::lookUp)
+    return new StoreNameResolverProvider(address -> store, this::lookUp)
         .newNameResolver(URI.create("stele:///store:1/web"), args);
   }
 
