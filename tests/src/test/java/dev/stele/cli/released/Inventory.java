@@ -23,6 +23,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.zip.CRC32;
 
 /** All that can be read of a small store, in lines that tell neither when nor where it is read. */
 final class Inventory {
@@ -31,6 +32,8 @@ final class Inventory {
 
   /** From level 6, a restore takes its epoch from the clock. */
   private static final long TIMED_EPOCHS = 1_000_000;
+
+  private static final int PRINTED_MAX_BYTES = 1 << 10;
 
   private final StoreClient store;
   private final List<String> lines = new ArrayList<>();
@@ -43,9 +46,14 @@ final class Inventory {
   }
 
   static List<String> of(StoreClient store) {
+    return of(store, store.cluster().status().join().info().epoch() < TIMED_EPOCHS);
+  }
+
+  /** Includes the state hash and history if the epoch is the same in every run. */
+  static List<String> of(StoreClient store, boolean hasFixedEpoch) {
     Inventory inventory = new Inventory(store);
     ClusterStatus status = store.cluster().status().join();
-    if (status.info().epoch() < TIMED_EPOCHS) {
+    if (hasFixedEpoch) {
       inventory.addState();
       inventory.addFacts();
     } else {
@@ -112,7 +120,16 @@ final class Inventory {
         fact.lease().map(it -> ", bound to " + it.name() + ":" + it.token()).orElse(""),
         fact.by().isEmpty() ? "" : ", by " + fact.by(),
         fact.time().map(it -> ", at " + it).orElse(""),
-        HexFormat.of().formatHex(fact.body()));
+        text(fact.body()));
+  }
+
+  private static String text(byte[] body) {
+    if (body.length <= PRINTED_MAX_BYTES) {
+      return HexFormat.of().formatHex(body);
+    }
+    CRC32 checksum = new CRC32();
+    checksum.update(body);
+    return body.length + " bytes, CRC-32 " + Long.toHexString(checksum.getValue());
   }
 
   private void addHistory(String key) {

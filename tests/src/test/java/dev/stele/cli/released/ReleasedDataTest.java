@@ -12,7 +12,9 @@ import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.testing.FreePorts;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,7 +29,7 @@ final class ReleasedDataTest {
   @MethodSource("dev.stele.cli.released.Released#all")
   void theDataOfAKilledNodeAreReadAsTheyWere(Path release) throws Exception {
     Released.unpack(release.resolve("data.zip"), folder.resolve("data"));
-    assertRead(release.resolve("data.txt"));
+    assertRead(release.resolve("data.txt"), Inventory::of);
   }
 
   @ParameterizedTest
@@ -37,14 +39,27 @@ final class ReleasedDataTest {
         SnapshotRestore.open(release.resolve("backup.snapshot"), OptionalLong.empty())) {
       assertThat(DataRestore.run(backup, config(), bytes -> {}).summary().facts()).isPositive();
     }
-    assertRead(release.resolve("backup.txt"));
+    assertRead(release.resolve("backup.txt"), Inventory::of);
   }
 
-  private void assertRead(Path expected) throws InterruptedException {
+  static List<Path> releasesWithLargeFacts() {
+    return Released.with("large.zip");
+  }
+
+  @ParameterizedTest
+  @MethodSource("releasesWithLargeFacts")
+  void valuesRetainedInPlaceAreReadable(Path release) throws Exception {
+    Released.unpack(release.resolve("large.zip"), folder.resolve("data"));
+    assertRead(
+        release.resolve("large.txt"), store -> Inventory.of(store, /* hasFixedEpoch= */ true));
+  }
+
+  private void assertRead(Path expected, Function<StoreClient, List<String>> inventory)
+      throws InterruptedException {
     try (StoreServer server = StoreServer.start(config())) {
       assertThat(server.awaitReady(Duration.ofSeconds(30))).isTrue();
       try (StoreClient store = PatientClient.connect(server.apiAddress().toString())) {
-        Released.assertSame(expected, Inventory.of(store));
+        Released.assertSame(expected, inventory.apply(store));
       }
     }
   }
