@@ -939,6 +939,14 @@
               <sourcepath>${project.build.directory}/supported/sources</sourcepath>
               <outputDirectory>${project.build.directory}/supported</outputDirectory>
               <staleDataPath>${project.build.directory}/supported/stale-data.txt</staleDataPath>
+              <!-- Those sources refer to the artifact's other classes. -->
+              <additionalDependencies>
+                <additionalDependency>
+                  <groupId>${project.groupId}</groupId>
+                  <artifactId>${project.artifactId}</artifactId>
+                  <version>${project.version}</version>
+                </additionalDependency>
+              </additionalDependencies>
               <!-- The sources are not modules: only the jars are. -->
               <legacyMode>true</legacyMode>
             </configuration>
