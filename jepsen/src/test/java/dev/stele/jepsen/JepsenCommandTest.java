@@ -41,7 +41,7 @@ final class JepsenCommandTest {
             "--program=x --check=x --endpoints=a:1", "--endpoints cannot be combined with",
             "--endpoints=a:1 --fault=kill", "--fault cannot be combined with --endpoints",
             "--endpoints=a:1 --workload=member", "member writes outside of its prefix",
-            "--workload=set --fault=processes", "needs a controller workload")
+            "--workload=set --fault=processes", "needs a controller or lock workload")
         .forEach(
             (options, message) -> {
               String[] arguments = ("jepsen run " + options).split(" ", -1);

@@ -59,6 +59,7 @@ public interface Checker {
             new CounterChecker(),
             new WatchChecker(),
             new LeaseChecker(),
+            new MutexChecker(),
             new ClaimChecker(),
             new ControllerChecker(),
             new RightsChecker(),

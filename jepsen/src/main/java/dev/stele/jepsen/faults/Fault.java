@@ -227,8 +227,8 @@ public interface Fault {
         false,
         new RelayFault()),
     PROCESSES(
-        "controllers run as processes; one of them, the leader or both are killed, paused or"
-            + " partitioned",
+        "controllers and lock holders run as processes; one of them, the leader or both are"
+            + " killed, paused or partitioned",
         false,
         (context, random) -> MixedFault.of(MixedFault.kinds()).inject(context, random)),
     TWO("two of these at a time", false, new TwoFaults(), "gcc", "tc");
@@ -297,7 +297,7 @@ public interface Fault {
     /** Whether it can be injected into these workloads. Client processes have no certificates. */
     public boolean fits(List<Workloads> workloads) {
       return this != PROCESSES
-          || (workloads.stream().anyMatch(Workloads::isController)
+          || (workloads.stream().anyMatch(Workloads::isApplication)
               && workloads.stream().noneMatch(Workloads::needsSecurity));
     }
 

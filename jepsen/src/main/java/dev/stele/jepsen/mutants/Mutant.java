@@ -89,6 +89,8 @@ public enum Mutant {
       "a controller repeats an effect whose response was lost",
       Workloads.CONTROLLER,
       Faults.PROCESSES),
+  LOCK_LOSS_IGNORED(
+      "a lock reports that it is held after its lease has ended", Workloads.LOCK, Faults.PROCESSES),
   RELAY_SKIPS_ENTRY(
       "a relay skips a log entry, and compares no state hash", Workloads.WATCH, Faults.RELAYS),
   RELAY_UNDERSTATES_AGE(

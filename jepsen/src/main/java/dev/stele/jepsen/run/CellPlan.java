@@ -59,7 +59,7 @@ public record CellPlan(
     }
     if (!fault.fits(workloads)) {
       throw new IllegalArgumentException(
-          "the fault " + fault.id() + " needs a controller workload, and no --secure");
+          "the fault " + fault.id() + " needs a controller or lock workload, and no --secure");
     }
     if (nodes < MIN_NODES || nodes > MAX_NODES) {
       throw new IllegalArgumentException(

@@ -71,7 +71,7 @@ final class CellRun {
   private static final double LEAST_RATE = 50;
 
   /** The same if only controllers run. */
-  private static final double LEAST_CONTROLLER_RATE = 5;
+  private static final double LEAST_APPLICATION_RATE = 5;
 
   private static final Duration COMPARISON = Duration.ofSeconds(20);
 
@@ -169,8 +169,8 @@ final class CellRun {
   private double awaitLoad() throws InterruptedException {
     long until = clock.now() + WARM_UP.toNanos();
     double least =
-        plan.workloads().stream().allMatch(Workloads::isController)
-            ? LEAST_CONTROLLER_RATE
+        plan.workloads().stream().allMatch(Workloads::isApplication)
+            ? LEAST_APPLICATION_RATE
             : LEAST_RATE;
     double rate;
     do {
@@ -382,7 +382,7 @@ final class CellRun {
       Duration pause = shared ? PAUSE_WHEN_SHARED : Duration.ZERO;
       for (Workloads workload : workloads) {
         HistoryRecorder recorder = recorders.get();
-        int factor = shared || workload.isController() ? 1 : MORE_WHEN_ALONE;
+        int factor = shared || workload.isApplication() ? 1 : MORE_WHEN_ALONE;
         Workers.Load load = new Workers.Load(workload.processes() * factor, pause);
         Workers workers =
             new Workers(workload.in(space.of(workload)), recorder, clients, load, random.split());

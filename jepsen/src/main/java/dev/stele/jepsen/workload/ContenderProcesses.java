@@ -21,15 +21,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
 /**
- * Runs the controllers of workloads in processes of their own, which can be killed and paused. They
- * reach their {@link Ledger} over a socket that no partition cuts.
+ * Runs the controllers and lock holders of workloads in processes of their own, which can be killed
+ * and paused. They reach their {@link Ledger} over a socket that no partition cuts.
  */
 public final class ContenderProcesses {
   private static final long TICK_MILLIS = 200;
+  private static final String LOCKS = "locks";
+  private static final int LOCK_THREADS = 4;
 
   private ContenderProcesses() {}
 
-  /** Starts processes that each run a controller for every controller workload. */
+  /** Starts processes that each take part in every controller and lock workload. */
   public static void start(List<Workers> workloads, Instances instances)
       throws IOException, InterruptedException {
     List<String> command = new ArrayList<>();
@@ -40,6 +42,8 @@ public final class ContenderProcesses {
     for (Workers workers : workloads) {
       if (workers.workload() instanceof ControllerWorkload controller) {
         command.add(listen(controller.ledger()) + ":" + controller.runElsewhere());
+      } else if (workers.workload() instanceof LockWorkload locks) {
+        command.add(listen(locks.ledger()) + ":" + LOCKS + ":" + locks.prefix());
       }
     }
     instances.start(ControllerWorkload.CONTENDERS, command, List.of());
@@ -70,7 +74,10 @@ public final class ContenderProcesses {
     }
   }
 
-  /** Takes {@code PORT:SHARDS:PREFIX} for each workload, and runs until it is killed. */
+  /**
+   * Takes {@code PORT:SHARDS:PREFIX} or {@code PORT:locks:PREFIX} for each workload, and runs until
+   * it is killed.
+   */
   public static void main(String[] args) throws IOException, InterruptedException {
     StoreClient client =
         StoreClient.builder()
@@ -82,12 +89,29 @@ public final class ContenderProcesses {
     for (String argument : args) {
       String[] parts = argument.split(":", 3);
       UnaryOperator<String> ledger = connect(Integer.parseInt(parts[0]));
-      contenders.add(
-          new Contender(client, new KeySpace(parts[2]), Integer.parseInt(parts[1]), ledger));
+      KeySpace space = new KeySpace(parts[2]);
+      if (parts[1].equals(LOCKS)) {
+        startLockThreads(new LockWorkload(space), client, ledger);
+      } else {
+        contenders.add(new Contender(client, space, Integer.parseInt(parts[1]), ledger));
+      }
     }
     while (true) {
       contenders.forEach(Contender::tick);
       TimeUnit.MILLISECONDS.sleep(TICK_MILLIS);
+    }
+  }
+
+  private static void startLockThreads(
+      LockWorkload locks, StoreClient client, UnaryOperator<String> ledger) {
+    for (int i = 0; i < LOCK_THREADS; i++) {
+      Background.start(
+          "lock-contender",
+          () -> {
+            while (true) {
+              locks.contend(client, ledger);
+            }
+          });
     }
   }
 

@@ -10,8 +10,8 @@ import java.util.Set;
 
 /**
  * The external system of a controller workload. It rejects fencing tokens below the highest that it
- * has seen for a key, but does not deduplicate effects. It also writes the controllers' history,
- * because their processes have no common clock. Thread-safe.
+ * has seen for a key, but does not deduplicate effects. It also writes the history of controllers
+ * and locks, because their processes have no common clock. Thread-safe.
  */
 final class Ledger {
   static final String YES = "yes";
@@ -32,6 +32,10 @@ final class Ledger {
     RECONCILED,
     /** Records that the store has accepted a fenced write: its start time. */
     WROTE,
+    /** Records that a lock was acquired: the start time of the wait. */
+    LOCKED,
+    /** Records a critical section: its start and end times. */
+    HELD,
     /** Sets the key's external value: the value. */
     SET,
     /** Performs an effect: its id, and the revision that it is for. */
@@ -58,6 +62,9 @@ final class Ledger {
       case NOW -> Long.toString(recorder.now());
       case RECONCILED -> add(Long.parseLong(words[3]), new Action.Reconcile(key, token, words[4]));
       case WROTE -> add(Long.parseLong(words[3]), new Action.Guard(key, token));
+      case LOCKED -> add(Long.parseLong(words[3]), new Action.Acquire(key, 0, token));
+      case HELD ->
+          add(Long.parseLong(words[3]), Long.parseLong(words[4]), new Action.Hold(key, token));
       case SET -> {
         values.put(key, words[3]);
         yield YES;
@@ -73,7 +80,11 @@ final class Ledger {
   }
 
   private String add(long call, Action action) {
-    recorder.add(Operation.ok(recorder.nextProcess(), call, recorder.now(), 0, action));
+    return add(call, recorder.now(), action);
+  }
+
+  private String add(long call, long end, Action action) {
+    recorder.add(Operation.ok(recorder.nextProcess(), call, end, 0, action));
     return YES;
   }
 

@@ -58,6 +58,10 @@ public interface Workload {
     COUNTER("increments that must be applied exactly once", 5, CounterWorkload::new),
     WATCH("watches of other clients' writes", 7, WatchWorkload::new),
     LEASE("contended leases, and guarded writes", LeaseWorkload.PROCESSES, LeaseWorkload::new),
+    LOCK(
+        "Java locks with timeouts, interrupts and paused holders",
+        LockWorkload.PROCESSES,
+        LockWorkload::new),
     KEEPALIVE("leases that clients renew over their streams", 5, KeepAliveWorkload::new),
     CLAIM("contended claims that are taken and released", 4, ClaimWorkload::new),
     MEMBER("members that register and deregister", 3, MemberWorkload::new),
@@ -99,9 +103,9 @@ public interface Workload {
       return this == RIGHTS;
     }
 
-    /** Whether it runs controllers, which make few requests. */
-    public boolean isController() {
-      return this == CONTROLLER || this == SHARDS;
+    /** Whether it runs controllers or locks, which make few requests and can run as processes. */
+    public boolean isApplication() {
+      return this == CONTROLLER || this == SHARDS || this == LOCK;
     }
 
     public int processes() {

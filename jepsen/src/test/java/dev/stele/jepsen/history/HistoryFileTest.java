@@ -49,6 +49,7 @@ final class HistoryFileTest {
           new Action.Renew("l", 1, 2),
           new Action.Release("l", 2),
           new Action.Believe("l", 2),
+          new Action.Hold("l", 2),
           new Action.Guard("r", 2),
           new Action.TakeClaim("p", "o", "c", 1),
           new Action.TakeClaim("p", "o", "c", 1, 2L),
