@@ -12,6 +12,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.CallbackBatch;
 import dev.stele.client.internal.transport.Backoff;
 import java.time.Duration;
@@ -19,7 +20,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +53,7 @@ final class LockWait {
   private final long waitNanos;
   private final long limitNanos;
   private final boolean interruptible;
-  private final long beganNanos = System.nanoTime();
+  private final long beganNanos;
 
   /** A wait that is not interruptible lasts either {@link #FOREVER} or for one request. */
   LockWait(Locks locks, String name, LeaseOptions options, long waitNanos, boolean interruptible) {
@@ -63,6 +63,7 @@ final class LockWait {
     this.waitNanos = Math.max(0, Math.min(waitNanos, FOREVER));
     this.limitNanos = Math.max(this.waitNanos + GRACE_NANOS, MIN_LIMIT_NANOS);
     this.interruptible = interruptible;
+    this.beganNanos = locks.time.nanoTime();
   }
 
   static String step(String lease) {
@@ -175,12 +176,11 @@ final class LockWait {
       throw failure.mayHaveHappened() ? unavailable(failure.getMessage(), failure) : failure;
     }
     locks.steps.failed(step(name), failure);
-    double random = ThreadLocalRandom.current().nextDouble();
-    long pauseNanos = Math.min(leftNanos, Backoff.delayNanos(attempts, random));
+    long pauseNanos = Math.min(leftNanos, Backoff.delayNanos(attempts, locks.time.random()));
     if (interruptible) {
       NANOSECONDS.sleep(pauseNanos);
     } else {
-      new CompletableFuture<>().completeOnTimeout(true, pauseNanos, NANOSECONDS).join();
+      new ClientFuture<>().completeOnTimeout(true, pauseNanos, NANOSECONDS).join();
     }
   }
 
@@ -194,6 +194,6 @@ final class LockWait {
   }
 
   private long elapsedNanos() {
-    return System.nanoTime() - beganNanos;
+    return locks.time.nanoTime() - beganNanos;
   }
 }

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class Locks {
   final DefaultLeases leases;
   final Facts facts;
+  final Scheduler time;
   final BackgroundSteps steps;
   private final Map<String, InUse> inUse = new ConcurrentHashMap<>();
 
@@ -73,6 +74,7 @@ public final class Locks {
   public Locks(DefaultLeases leases, Facts facts, Scheduler time) {
     this.leases = leases;
     this.facts = facts;
+    this.time = time;
     this.steps = new BackgroundSteps("the client", time);
   }
 
