@@ -9,6 +9,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.LockLostException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
+import dev.stele.jepsen.history.Action;
 import dev.stele.jepsen.workload.Ledger.Request;
 import dev.stele.jepsen.workload.Workers.Worker;
 import java.time.Duration;
@@ -55,7 +56,19 @@ final class LockWorkload implements Workload {
 
   @Override
   public void act(Worker worker) {
+    observeLeader(worker);
     contend(worker.client(), ledger()::call);
+  }
+
+  /** A lock hides the terms of its responses, and faults need them as evidence of an election. */
+  private void observeLeader(Worker worker) {
+    Action read = new Action.Read("absent", null, 0);
+    long call = worker.now();
+    try {
+      worker.ok(call, read, worker.store().get(space.path("absent")).answer());
+    } catch (SteleException failure) {
+      worker.unread(call, read, failure);
+    }
   }
 
   /** Tries a lock once. An interrupt can arrive at any point, from the wait to the unlock. */
