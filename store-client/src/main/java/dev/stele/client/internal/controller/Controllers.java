@@ -322,7 +322,10 @@ public final class Controllers implements AutoCloseable {
                   "elector " + lease, lease, LeaseOptions.ttl(ttl).metadata(metadata)),
               new DefaultElector.LeaderOffice(leader, threads));
       campaign.begin();
-      return controllers.closer.add(new DefaultElector(campaign, threads, controllers.closer));
+      BackgroundSteps steps = new BackgroundSteps("elector " + lease, controllers.time);
+      DefaultElector elector = new DefaultElector(campaign, steps, threads, controllers.closer);
+      elector.probeRegularly(client, controllers.time);
+      return controllers.closer.add(elector);
     }
   }
 
