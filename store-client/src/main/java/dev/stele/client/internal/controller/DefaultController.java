@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -216,7 +217,8 @@ final class DefaultController<T> extends Component implements Controller {
 
   @Override
   public boolean settle(String name, String action, Seen seen) throws InterruptedException {
-    if (seen == Seen.UNKNOWN) {
+    Objects.requireNonNull(name, "name");
+    if (Objects.requireNonNull(seen, "seen") == Seen.UNKNOWN) {
       throw new IllegalArgumentException(
           "an effect must be settled as DONE or NOT_DONE, not UNKNOWN");
     }

@@ -31,6 +31,7 @@ import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod.ReadMethods;
 import dev.stele.client.internal.call.RpcMethod.RevisionMethods;
 import dev.stele.client.internal.call.RpcMethod.WriteMethods;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.codec.Requests;
 import dev.stele.client.internal.codec.Requests.Reads;
@@ -46,6 +47,7 @@ import dev.stele.proto.v1.RevisionRequest;
 import dev.stele.proto.v1.TxnRequest;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
@@ -115,12 +117,14 @@ public final class DefaultFacts implements Facts {
       throw new IllegalArgumentException(
           "a typed list always has bodies: use raw() to list only keys");
     }
-    Selector selector = Selector.prefix(kind.name() + "/" + namePrefix);
+    Selector selector =
+        Selector.prefix(kind.name() + "/" + Names.text("the name prefix", namePrefix));
     return list(selector, Responses.keysOf(kind), options);
   }
 
   private <T> CompletableFuture<Page<T>> list(
       Selector selector, Function<String, FactKey<T>> keys, ListOptions options) {
+    Objects.requireNonNull(selector, "selector");
     ReadMode mode = Reads.ofPage(options.mode(), options.from());
     return rpcClient.call(
         new RpcCall<>(
@@ -180,11 +184,13 @@ public final class DefaultFacts implements Facts {
 
   @Override
   public CompletableFuture<Deleted> delete(FactKey<?> key, Expect.AtRevision expect) {
+    Objects.requireNonNull(expect, "expect");
     return delete(header -> Requests.delete(header, key, expect, guards.refs()));
   }
 
   @Override
   public CompletableFuture<Deleted> deleteAll(Selector selector) {
+    Objects.requireNonNull(selector, "selector");
     return delete(header -> Requests.deleteAll(header, selector, guards.refs()));
   }
 

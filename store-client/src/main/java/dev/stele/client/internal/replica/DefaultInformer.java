@@ -16,6 +16,7 @@ import dev.stele.client.internal.watch.Subscription;
 import dev.stele.client.replica.ReplicaStatus;
 import java.util.AbstractList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -92,7 +93,7 @@ final class DefaultInformer implements Informer {
 
   @Override
   public Subscription listen(Consumer<? super List<Change>> listener) {
-    Listening added = new Listening(listener);
+    Listening added = new Listening(Objects.requireNonNull(listener, "listener"));
     listeners.add(added);
     added.post();
     return added;

@@ -2,6 +2,7 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.check.ClientClosed;
 import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.replica.Replica;
@@ -11,6 +12,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A replica. It wires up its components. */
@@ -20,18 +22,21 @@ final class DefaultReplica implements Replica {
   private final Watches watches;
   private final ReplicaProblems problems;
   private final @Nullable CopyWriter copyWriter;
+  private final Consumer<DefaultReplica> onClose;
 
   DefaultReplica(
       ViewPublisher publisher,
       ReplicaSync sync,
       Watches watches,
       ReplicaProblems problems,
-      @Nullable CopyWriter copyWriter) {
+      @Nullable CopyWriter copyWriter,
+      Consumer<DefaultReplica> onClose) {
     this.publisher = publisher;
     this.sync = sync;
     this.watches = watches;
     this.problems = problems;
     this.copyWriter = copyWriter;
+    this.onClose = onClose;
   }
 
   void begin() {
@@ -109,8 +114,16 @@ final class DefaultReplica implements Replica {
         view.clusterId(), view.epoch(), view.revision(), view.size(), view.age(), view.source());
   }
 
+  /** No further state can arrive, so this ends the waits for one. */
+  void clientClosed() {
+    watches.close();
+    problems.begin(ReplicaProblems.About.STORE, ClientClosed.exception().getMessage());
+    publisher.close();
+  }
+
   @Override
   public void close() {
+    onClose.accept(this);
     sync.close();
     watches.close();
     if (copyWriter != null) {

@@ -7,6 +7,7 @@ import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.replica.Replicas.DefaultReplicaBuilder;
 import dev.stele.client.internal.replica.SharedReplicas.ReplicaKey;
@@ -97,7 +98,7 @@ public final class Informers implements AutoCloseable {
         throw new IllegalStateException(
             "an informer can have at most " + MAX_SELECTIONS + " selections");
       }
-      selected.put(kind.name() + "/" + namePrefix, kind);
+      selected.put(Names.prefix(kind.name(), namePrefix), kind);
       return this;
     }
 
@@ -125,6 +126,7 @@ public final class Informers implements AutoCloseable {
       if (selected.isEmpty()) {
         throw new IllegalStateException("nothing is selected: call select first");
       }
+      informers.replicas.checkOpen();
       DefaultInformer informer =
           new DefaultInformer(
               informers,

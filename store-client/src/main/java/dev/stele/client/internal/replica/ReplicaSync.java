@@ -66,6 +66,7 @@ final class ReplicaSync {
   static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(20);
 
   private static final int MAX_DOUBLINGS = 9;
+  private static final int MAX_FORBIDDEN_DOUBLINGS = 3;
 
   final TracedWrites traces = new TracedWrites();
   final Set<SkippedFacts> skipped = ConcurrentHashMap.newKeySet();
@@ -289,6 +290,8 @@ final class ReplicaSync {
       // The facts, or the way in which they were requested, cannot be trusted any more.
       base = null;
     } else {
+      // A rejection costs the store little, and a grant should not take minutes to have an effect.
+      failures.updateAndGet(count -> Math.min(count, MAX_FORBIDDEN_DOUBLINGS));
       base = last;
     }
     follow();

@@ -2,6 +2,8 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
+import dev.stele.client.internal.check.ClientClosed;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
@@ -43,7 +45,8 @@ public final class Replicas implements AutoCloseable {
   private final Function<EpochTracker, Watches> makeWatches;
   private final Scheduler time;
   private final EpochTracker client;
-  private final Set<Watches> open = ConcurrentHashMap.newKeySet();
+  private final Set<DefaultReplica> open = ConcurrentHashMap.newKeySet();
+  private volatile boolean closed;
 
   /** The replicas of one client. */
   public Replicas(
@@ -55,7 +58,7 @@ public final class Replicas implements AutoCloseable {
 
   /** Prepares a replica. */
   public ReplicaBuilder draft(Selector selector) {
-    Objects.requireNonNull(selector, "selector");
+    Names.selector(selector);
     return new DefaultReplicaBuilder(this, new Selection(selector));
   }
 
@@ -63,17 +66,24 @@ public final class Replicas implements AutoCloseable {
     return time;
   }
 
-  Watches watches(EpochTracker epochs) {
-    open.removeIf(Watches::isClosed);
-    Watches watches = makeWatches.apply(epochs);
-    open.add(watches);
-    return watches;
+  void checkOpen() {
+    if (closed) {
+      throw ClientClosed.exception();
+    }
+  }
+
+  /** The check comes last, so that a concurrent {@link #close} cannot miss the replica. */
+  private DefaultReplica add(DefaultReplica replica) {
+    open.add(replica);
+    checkOpen();
+    return replica;
   }
 
   /** Ends the connections of all replicas. Their facts stay readable. */
   @Override
   public void close() {
-    open.forEach(Watches::close);
+    closed = true;
+    open.forEach(DefaultReplica::clientClosed);
   }
 
   /** Builds a replica. */
@@ -159,7 +169,7 @@ public final class Replicas implements AutoCloseable {
     DefaultReplica build(boolean prompt, Consumer<DefaultReplicaView> onSwitch) {
       Scheduler time = replicas.time();
       EpochTracker epochs = replicas.client.forReplica();
-      Watches watches = replicas.watches(epochs);
+      Watches watches = replicas.makeWatches.apply(epochs);
       ReplicaProblems problems = new ReplicaProblems(selection.toString());
       MemoryLimit limit = new MemoryLimit(maxBytes);
       Interner slim = new Interner();
@@ -188,7 +198,9 @@ public final class Replicas implements AutoCloseable {
               new PublishedSnapshots(places, selection, files, problems),
               progress,
               name);
-      return new DefaultReplica(publisher, sync, watches, problems, copyWriter);
+      return replicas.add(
+          new DefaultReplica(
+              publisher, sync, watches, problems, copyWriter, replicas.open::remove));
     }
 
     /**
