@@ -3,6 +3,7 @@ package dev.stele.cli.command.fact;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
+import dev.stele.cli.Require;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
@@ -43,8 +44,7 @@ final class Replay implements AutoCloseable {
           }
         };
     watch =
-        client
-            .watch(scope.selector())
+        Require.valid("PREFIX", () -> client.watch(scope.selector()))
             .from(after + 1)
             .withPrevious()
             .progressEvery(WatchBuilder.MIN_PROGRESS.multipliedBy(10))

@@ -7,6 +7,7 @@ import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.FileProblem;
+import dev.stele.cli.Require;
 import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.TlsCheck;
@@ -222,7 +223,9 @@ public final class ReplicaRunCommand extends StoreCommand {
   }
 
   private ReplicaBuilder draft(StoreClient client) {
-    ReplicaBuilder draft = client.replica(what.selector());
+    ReplicaBuilder draft =
+        Require.valid(
+            what.key == null ? "--prefix" : "--key", () -> client.replica(what.selector()));
     if (cache != null) {
       draft.cache(terminal().resolve(cache));
     }

@@ -10,6 +10,7 @@ import dev.stele.client.replica.ReplicaStatus.Refused;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.client.replica.Verdict;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -160,6 +161,7 @@ final class ViewPublisher {
    * Waits for facts that differ from those of {@code known}, which may be null; empty if none came.
    */
   Optional<ReplicaView> await(@Nullable ReplicaView known, Duration atMost) {
+    Objects.requireNonNull(atMost, "atMost");
     // Order matters: a state that arrives after this check completes the future.
     CompletableFuture<@Nullable Void> next = change;
     Optional<ReplicaView> now = other(known);
