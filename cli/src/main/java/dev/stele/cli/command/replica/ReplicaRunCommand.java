@@ -225,7 +225,7 @@ public final class ReplicaRunCommand extends StoreCommand {
   private ReplicaBuilder draft(StoreClient client) {
     ReplicaBuilder draft =
         Require.valid(
-            what.key == null ? "--prefix" : "--key", () -> client.replica(what.selector()));
+            what.key == null ? "--selector" : "--key", () -> client.replica(what.selector()));
     if (cache != null) {
       draft.cache(terminal().resolve(cache));
     }
