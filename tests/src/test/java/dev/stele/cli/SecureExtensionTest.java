@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.client.FencedLock;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
+import dev.stele.client.controller.LeaderWatch;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.kind.DesiredState;
@@ -15,6 +17,7 @@ import dev.stele.server.testing.StoreExtension;
 import dev.stele.tls.TlsFiles;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,6 +39,20 @@ final class SecureExtensionTest {
 
   private static void put(StoreClient store, String name) {
     store.facts().put(Keys.desired(name), DesiredState.replicas(3)).join();
+  }
+
+  @Test
+  void locksAndLeaderWatchesNeedRightsOnlyOnTheirLeases() throws Exception {
+    CompletableFuture<Long> seen = new CompletableFuture<>();
+    try (StoreClient store = open(STORE.client("locker", "write lease/a/", "read lease/a/b"));
+        FencedLock.Hold hold = store.lock("a/b", Duration.ofHours(1)).hold();
+        LeaderWatch watch =
+            store.watchLeader("a/b", it -> seen.complete(it.orElseThrow().token()))) {
+      assertThat(seen.get(30, TimeUnit.SECONDS)).isEqualTo(hold.token());
+      assertThat(watch.leader()).isEqualTo(store.leader("a/b").join());
+      store.lock("a//" + "x".repeat(999)).hold().close();
+      assertThatThrownBy(store.lock("/a/b")::lock).isInstanceOf(ForbiddenException.class);
+    }
   }
 
   @Test

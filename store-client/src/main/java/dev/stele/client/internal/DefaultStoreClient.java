@@ -260,7 +260,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public LeaderWatch watchLeader(String lease, Consumer<? super Optional<LeaderInfo>> listener) {
-    return Leaders.watch(this, lease, listener);
+    return Leaders.watch(streaming.get().informers, lease, listener);
   }
 
   @Override

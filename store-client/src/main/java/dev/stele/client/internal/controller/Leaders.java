@@ -9,6 +9,7 @@ import dev.stele.client.controller.LeaderInfo;
 import dev.stele.client.controller.LeaderWatch;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.internal.check.Names;
+import dev.stele.client.internal.replica.Informers;
 import dev.stele.client.replica.ReplicaStatus;
 import dev.stele.proto.v1.LeaseHolding;
 import java.nio.charset.StandardCharsets;
@@ -16,7 +17,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /** Finds leaders. An address is the metadata of the lease, so it begins and ends with the term. */
 public final class Leaders {
@@ -31,12 +31,18 @@ public final class Leaders {
 
   /** See {@link StoreClient#watchLeader}. */
   public static LeaderWatch watch(
-      StoreClient client, String lease, Consumer<? super Optional<LeaderInfo>> listener) {
+      Informers informers, String lease, Consumer<? super Optional<LeaderInfo>> listener) {
     Objects.requireNonNull(listener, "listener");
-    Follower follower =
-        new Follower(key(lease), client.informer().select(ShardRoster.LEASE, lease).start());
-    follower.informer.listen(changes -> follower.report(listener));
-    return follower;
+    FactKey<LeaseHolding> key = key(lease);
+    Informer informer = informers.ofKey(key);
+    informer.listen(
+        changes ->
+            listener.accept(
+                changes.stream()
+                    .findAny()
+                    .flatMap(change -> change.after(key.kind()))
+                    .map(Leaders::info)));
+    return new Follower(key, informer);
   }
 
   /** The lease metadata that publishes an address. */
@@ -62,29 +68,7 @@ public final class Leaders {
             .map(ByteString::toStringUtf8));
   }
 
-  private static final class Follower implements LeaderWatch {
-    private final FactKey<LeaseHolding> key;
-    private final Informer informer;
-    // Used only by the informer's listener.
-    private boolean reported;
-    private @Nullable LeaderInfo last;
-
-    Follower(FactKey<LeaseHolding> key, Informer informer) {
-      this.key = key;
-      this.informer = informer;
-    }
-
-    /** The informer selects a prefix, so it also reports changes of other leases. */
-    void report(Consumer<? super Optional<LeaderInfo>> listener) {
-      Optional<LeaderInfo> now = leader();
-      if (!reported || !Objects.equals(last, now.orElse(null))) {
-        reported = false; // If the listener throws, the informer calls again.
-        listener.accept(now);
-        reported = true;
-        last = now.orElse(null);
-      }
-    }
-
+  private record Follower(FactKey<LeaseHolding> key, Informer informer) implements LeaderWatch {
     @Override
     public Optional<LeaderInfo> leader() {
       return informer.view().get(key).map(Leaders::info);

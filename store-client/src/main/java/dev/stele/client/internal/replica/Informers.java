@@ -2,6 +2,8 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
+import dev.stele.client.Selector;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
@@ -51,6 +53,14 @@ public final class Informers implements AutoCloseable {
   /** Returns a builder for an informer. */
   public InformerBuilder draft() {
     return new DefaultInformerBuilder(this);
+  }
+
+  /** Starts an informer of one key, which needs no permission for the keys that begin with it. */
+  public Informer ofKey(FactKey<?> key) {
+    DefaultInformerBuilder builder = new DefaultInformerBuilder(this);
+    // No prefix has a NUL, so this shares no replica with an informer of a prefix.
+    builder.selected.put(key.text() + '\0', key.kind());
+    return builder.start(new Selection(Selector.key(key)));
   }
 
   /**
@@ -126,6 +136,10 @@ public final class Informers implements AutoCloseable {
       if (selected.isEmpty()) {
         throw new IllegalStateException("nothing is selected: call select first");
       }
+      return start(Selection.ofPrefixes(selected.keySet()));
+    }
+
+    private Informer start(Selection selection) {
       informers.replicas.checkOpen();
       DefaultInformer informer =
           new DefaultInformer(
@@ -136,7 +150,7 @@ public final class Informers implements AutoCloseable {
                   informers.shared.attach(
                       new ReplicaKey(
                           Set.copyOf(selected.keySet()), maxBytes, Optional.ofNullable(directory)),
-                      this::replica,
+                      () -> replica(selection),
                       onSwitch),
               informers.client);
       informers.open.add(informer);
@@ -144,9 +158,8 @@ public final class Informers implements AutoCloseable {
       return informer;
     }
 
-    private DefaultReplicaBuilder replica() {
-      DefaultReplicaBuilder replica =
-          new DefaultReplicaBuilder(informers.replicas, Selection.ofPrefixes(selected.keySet()));
+    private DefaultReplicaBuilder replica(Selection selection) {
+      DefaultReplicaBuilder replica = new DefaultReplicaBuilder(informers.replicas, selection);
       if (directory != null) {
         replica.cache(directory);
       }
