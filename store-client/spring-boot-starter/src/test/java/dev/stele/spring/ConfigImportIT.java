@@ -189,6 +189,8 @@ final class ConfigImportIT {
         assertThat(resolve(app, "${a}")).isEqualTo(version);
       }
     }
+    put("cached", "a: rejected\nlimit: many");
+    assertThatThrownBy(() -> run("stele:cached", cache)).hasMessageContaining("scopedTarget.limit");
     put("cached", "a: [");
     try (var app = run("stele:cached", cache)) {
       eventually(() -> assertThat(health(app)).contains("malformed"));

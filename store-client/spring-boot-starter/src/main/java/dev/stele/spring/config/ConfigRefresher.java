@@ -25,6 +25,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.event.ApplicationStartedEvent;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
@@ -34,7 +36,8 @@ import org.springframework.util.StringUtils;
  * Follows each document with a replica whose validator applies it. A {@code LiveConfig} works the
  * same way, but cannot apply the deletion of a profile's document. Thread-safe.
  */
-final class ConfigRefresher implements SmartLifecycle, HealthDetails {
+final class ConfigRefresher
+    implements SmartLifecycle, HealthDetails, ApplicationListener<ApplicationStartedEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigRefresher.class);
 
   private final StoreClient client;
@@ -45,6 +48,7 @@ final class ConfigRefresher implements SmartLifecycle, HealthDetails {
   private final Map<String, Replica> replicas = new ConcurrentHashMap<>();
   private volatile @Nullable String cacheProblem;
   private volatile boolean running;
+  private boolean accepted;
   private boolean retryScheduled;
 
   ConfigRefresher(
@@ -66,8 +70,6 @@ final class ConfigRefresher implements SmartLifecycle, HealthDetails {
   @Override
   public synchronized void start() {
     running = true;
-    // Only now have all beans accepted the documents.
-    writeCache();
     documents.forEach(
         (key, imported) -> {
           if (imported.origin != Origin.STORE && !properties.deferred()) {
@@ -85,6 +87,13 @@ final class ConfigRefresher implements SmartLifecycle, HealthDetails {
                     .start());
           }
         });
+  }
+
+  /** Only now have all beans accepted the documents: refresh-scoped ones are created last. */
+  @Override
+  public synchronized void onApplicationEvent(ApplicationStartedEvent event) {
+    accepted = true;
+    writeCache();
   }
 
   private synchronized Verdict apply(String key, ReplicaView view) {
@@ -122,7 +131,7 @@ final class ConfigRefresher implements SmartLifecycle, HealthDetails {
   }
 
   private void writeCache() {
-    if (!running || !StringUtils.hasText(properties.cacheFile())) {
+    if (!running || !accepted || !StringUtils.hasText(properties.cacheFile())) {
       return;
     }
     try {
