@@ -139,9 +139,9 @@ final class ApplicationIT {
   void importsConfigurationFromTheTestCluster() {
     client
         .facts()
-        .put(Keys.config("settings"), ConfigDocument.text("application/yaml", "color: red"))
+        .put(Keys.config("settings"), ConfigDocument.text("application/yaml", "banner.color: red"))
         .join();
-    await().atMost(TIMEOUT).until(() -> "red".equals(environment.getProperty("color")));
+    await().atMost(TIMEOUT).until(() -> "red".equals(environment.getProperty("banner.color")));
   }
 
   @Test

@@ -11,6 +11,7 @@ import org.awaitility.core.ThrowingRunnable;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.env.StandardEnvironment;
 
 /** Runs applications in this JVM, with the auto-configurations that a test names. */
 final class CloudApplications {
@@ -18,7 +19,13 @@ final class CloudApplications {
 
   /** A later property replaces an earlier one. */
   static SpringApplicationBuilder of(Class<?> source, LocalCluster cluster) {
+    // A variable such as LIMIT would override a test's property.
+    StandardEnvironment environment = new StandardEnvironment();
+    environment
+        .getPropertySources()
+        .remove(StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME);
     return new SpringApplicationBuilder(source)
+        .environment(environment)
         .registerShutdownHook(false)
         .properties(
             "spring.main.banner-mode=off",
