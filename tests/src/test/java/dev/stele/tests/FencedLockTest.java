@@ -40,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Locks on real threads. Their TTL outlasts the test, so only a release frees them. */
 @Tag("integration")
+@SuppressWarnings("LockNotBeforeTry") // the time and the result of unlock are under test
 final class FencedLockTest {
   private static final Duration TTL = Duration.ofHours(1);
 

@@ -33,6 +33,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import io.grpc.Server;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -365,7 +366,9 @@ final class KeptMemberTest {
     permit("grant/grpc", "name token:grpc\nrole admin");
     Path tokenFile = directory.resolve("token");
     Server server =
-        NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0)).build().start();
+        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+            .build()
+            .start();
     Endpoint endpoint = Endpoint.of("grpc", "127.0.0.1:" + server.getPort());
     String certificate =
         "&cert="

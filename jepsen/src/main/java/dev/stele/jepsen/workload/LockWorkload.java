@@ -136,6 +136,7 @@ final class LockWorkload implements Workload {
       };
     }
 
+    @SuppressWarnings("LockNotBeforeTry") // a reentry, with nothing between lock and unlock
     private void work() {
       String began = now();
       lock.lock();

@@ -200,7 +200,7 @@ final class Fault {
       }
     }
 
-    private Object succeedNow(Spy.Call call) throws Exception {
+    private CompletableFuture<Object> succeedNow(Spy.Call call) throws Exception {
       Object result = call.complete();
       awaitEnd();
       return CompletableFuture.completedFuture(result);

@@ -121,7 +121,7 @@ final class DefaultKeptMember extends Component implements KeptMember {
       return;
     }
     MemberTerm live = liveTerm().orElse(null);
-    for (Waiter waiter : waiters) {
+    for (Waiter waiter : List.copyOf(waiters)) {
       if (live != null && live.hasWritten(waiter.spec()) && waiters.remove(waiter)) {
         CALLBACKS.execute(() -> waiter.future().complete(live.incarnation()));
       }

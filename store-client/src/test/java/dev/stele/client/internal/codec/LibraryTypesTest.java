@@ -44,7 +44,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A value of the JDK or a library reads back equal, or is refused. */
-@SuppressWarnings("JavaUtilDate") // applications still store it
+@SuppressWarnings({"JavaUtilDate", "UnnecessaryStringBuilder"}) // applications store such values
 final class LibraryTypesTest {
   private static final Instant NANOS = Instant.ofEpochSecond(1, 1);
 
