@@ -28,6 +28,8 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** An update applies to the current value despite concurrent writes, and never twice. */
 final class FactUpdateTest {
@@ -107,6 +109,36 @@ final class FactUpdateTest {
     cluster.time.advance(Duration.ofSeconds(1));
     assertThat(second).isCompleted();
     assertThat(puts()).isEqualTo(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void updatesThatWriteNothingDoNotTakeTurns(boolean throwing) {
+    Facts facts = cluster.client("a:1").facts();
+    CompletableFuture<?> first = alwaysConflicting(facts);
+    List<CompletableFuture<?>> all = new ArrayList<>();
+    while (all.size() < 100) {
+      all.add(facts.update(WEB, old -> old.filter(body -> !throwing).orElseThrow()));
+    }
+    first.cancel(false);
+    cluster.time.advance(Duration.ofMillis(20));
+    assertThat(all).allMatch(it -> it.isDone() && it.isCompletedExceptionally() == throwing);
+  }
+
+  @Test
+  void anUpdateThatReadOutOfTurnWaitsBeforeItWrites() {
+    Facts facts = cluster.client("a:1").facts();
+    CompletableFuture<?> first = alwaysConflicting(facts);
+    CompletableFuture<?> unchanged = facts.update(WEB, Optional::orElseThrow);
+    CompletableFuture<?> conflicting = alwaysConflicting(facts);
+    CompletableFuture<?> last = facts.update(WEB, FactUpdateTest::oneMore);
+    first.cancel(false);
+    cluster.time.advance(Duration.ofSeconds(1));
+    assertThat(unchanged).isCompleted();
+    assertThat(last).isNotDone();
+    conflicting.cancel(false);
+    cluster.time.advance(Duration.ofSeconds(1));
+    assertThat(last).isCompleted();
   }
 
   @Test

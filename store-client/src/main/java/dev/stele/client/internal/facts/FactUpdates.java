@@ -53,6 +53,9 @@ public final class FactUpdates implements AutoCloseable {
 
   private static final int MAX_DOUBLINGS = 4;
 
+  /** After this many reads out of turn, an update keeps its place, so that it cannot starve. */
+  private static final int MAX_EARLY_READS = 3;
+
   /** Set while an update function runs. An update that it starts must not wait for it. */
   private static final ThreadLocal<Boolean> IN_FUNCTION = new ThreadLocal<>();
 
@@ -92,11 +95,8 @@ public final class FactUpdates implements AutoCloseable {
       }
       pending.add(update);
       if (!closed && IN_FUNCTION.get() == null) {
-        Turns turns = queues.computeIfAbsent(key, absent -> new Turns());
-        queued = !turns.updates.isEmpty();
-        turns.updates.add(update);
-        update.turns = turns;
-        update.readsBefore = turns.reads;
+        queued = !update.enqueue();
+        update.readsBefore = update.turns.reads;
       }
     }
     CompletableFuture<?> unused = update.result.whenComplete((fact, failure) -> update.leave());
@@ -140,6 +140,9 @@ public final class FactUpdates implements AutoCloseable {
     private Turns turns = new Turns();
     private long readsBefore;
     private int conflicts;
+    private int earlyReads;
+    private boolean outOfTurn;
+    private boolean hasRead;
     private boolean writing;
     private boolean expired;
     private volatile long attemptStartNanos = time.nanoTime();
@@ -149,6 +152,13 @@ public final class FactUpdates implements AutoCloseable {
       this.facts = facts;
       this.key = Objects.requireNonNull(key, "key");
       this.change = Objects.requireNonNull(change, "change");
+    }
+
+    /** Returns whether this update has the turn. Call with the lock held. */
+    boolean enqueue() {
+      turns = queues.computeIfAbsent(key, absent -> new Turns());
+      turns.updates.add(this);
+      return turns.updates.size() == 1;
     }
 
     void read() {
@@ -164,6 +174,7 @@ public final class FactUpdates implements AutoCloseable {
                 .thenAccept(got -> write(attempt, got))
                 .exceptionally(
                     failure -> {
+                      releaseQueue();
                       finish(null, Bindings.cause(failure));
                       return null;
                     });
@@ -175,6 +186,7 @@ public final class FactUpdates implements AutoCloseable {
     private void write(UpdateAttempt<T> attempt, Got<T> got) {
       synchronized (FactUpdates.this) {
         turns.reads++;
+        hasRead = true;
         if (expired || result.isDone()) {
           return;
         }
@@ -185,8 +197,9 @@ public final class FactUpdates implements AutoCloseable {
       got.fact().ifPresent(fact -> lease = fact.lease());
       UpdateAttempt.Result<T> next = attempt.apply(got.fact().map(Fact::body), this::callFunction);
       if (!next.changed()) {
+        releaseQueue();
         finish(Bodies.with(got.fact().orElseThrow(), key, next.body()), null);
-      } else if (!result.isDone()) {
+      } else if (mayWrite()) {
         CompletableFuture<?> unused =
             Bindings.put(
                     facts,
@@ -194,6 +207,39 @@ public final class FactUpdates implements AutoCloseable {
                     lease,
                     options -> facts.put(key, next.body(), options))
                 .whenComplete(this::written);
+      }
+    }
+
+    /** This update writes nothing. Those behind it may not either, so they all read now. */
+    private void releaseQueue() {
+      List<Update<?>> released;
+      synchronized (FactUpdates.this) {
+        if (!equals(turns.first())) {
+          return;
+        }
+        released =
+            turns.updates.stream().skip(1).filter(it -> it.earlyReads < MAX_EARLY_READS).toList();
+        for (Update<?> update : released) {
+          turns.updates.remove(update);
+          update.earlyReads++;
+          update.outOfTurn = true;
+        }
+      }
+      passTurn();
+      released.forEach(Update::read);
+    }
+
+    /** An update that read out of turn queues again, and starts over if it has to wait. */
+    private boolean mayWrite() {
+      synchronized (FactUpdates.this) {
+        if (result.isDone()) {
+          return false;
+        }
+        if (outOfTurn && !expired) {
+          outOfTurn = false;
+          writing = enqueue();
+        }
+        return writing;
       }
     }
 
@@ -275,7 +321,7 @@ public final class FactUpdates implements AutoCloseable {
               + " timed out after "
               + TimeUnit.NANOSECONDS.toMillis(timeoutNanos)
               + " ms and wrote nothing: ";
-      return turns.reads == readsBefore
+      return !hasRead && turns.reads == readsBefore
           ? new UnavailableException(
               Reason.NO_QUORUM, what + "the store did not respond", null, null)
           : new CompareFailedException(
@@ -297,6 +343,9 @@ public final class FactUpdates implements AutoCloseable {
     void leave() {
       synchronized (FactUpdates.this) {
         pending.remove(this);
+        if (!equals(turns.first())) {
+          turns.updates.remove(this);
+        }
       }
       passTurn();
     }
@@ -304,9 +353,11 @@ public final class FactUpdates implements AutoCloseable {
     private void passTurn() {
       Update<?> next;
       synchronized (FactUpdates.this) {
-        boolean hadTurn = equals(turns.first());
+        if (!equals(turns.first())) {
+          return;
+        }
         turns.updates.remove(this);
-        next = hadTurn ? turns.first() : null;
+        next = turns.first();
         if (turns.updates.isEmpty()) {
           queues.remove(key, turns);
         }
