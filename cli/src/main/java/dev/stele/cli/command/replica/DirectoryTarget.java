@@ -7,6 +7,7 @@ import dev.stele.cli.command.replica.ReplicaOutput.ReplicaJson;
 import dev.stele.cli.command.replica.ReplicaOutput.StatusFile;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Fact;
+import dev.stele.client.internal.replica.Informers;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.snapshot.FileAccess;
 import java.io.IOException;
@@ -137,10 +138,10 @@ public final class DirectoryTarget implements ReplicaOutput {
     Files.walkFileTree(folder, new Cleaner(files));
   }
 
-  /** Both are in key order. */
+  /** Both are in key order. Copying all bodies would make each small change expensive. */
   private void showChanges(ReplicaView before, ReplicaView now) throws IOException {
-    Iterator<Fact<byte[]>> olds = before.iterator();
-    Iterator<Fact<byte[]>> newer = now.iterator();
+    Iterator<Fact<byte[]>> olds = Informers.readOnly(before).iterator();
+    Iterator<Fact<byte[]>> newer = Informers.readOnly(now).iterator();
     Fact<byte[]> old = next(olds);
     Fact<byte[]> fresh = next(newer);
     while (old != null || fresh != null) {

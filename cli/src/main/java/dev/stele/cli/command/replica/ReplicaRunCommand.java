@@ -165,8 +165,8 @@ public final class ReplicaRunCommand extends StoreCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    ReplicaOutput output = output();
     ReplicaBuilder draft = draft(client);
+    ReplicaOutput output = output();
     try (SnapshotPlace place = place();
         OutputLock held = lock) {
       if (held != null) {

@@ -8,7 +8,6 @@ import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
-import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.replica.Replicas.DefaultReplicaBuilder;
@@ -16,6 +15,7 @@ import dev.stele.client.internal.replica.SharedReplicas.ReplicaKey;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.FactKind;
+import dev.stele.client.replica.ReplicaView;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -75,7 +75,10 @@ public final class Informers implements AutoCloseable {
   public interface ReadOnlyListener extends Consumer<List<Change>> {}
 
   /** The facts of a view without copies, for a caller that changes no body. */
-  public static Iterable<Fact<byte[]>> readOnly(InformerView view) {
+  public static Iterable<Fact<byte[]>> readOnly(ReplicaView view) {
+    if (view instanceof DefaultReplicaView own) {
+      return own.facts();
+    }
     return view instanceof DefaultInformerView own ? own.facts() : view;
   }
 

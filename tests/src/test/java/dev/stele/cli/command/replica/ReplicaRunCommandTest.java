@@ -4,27 +4,34 @@ package dev.stele.cli.command.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.sun.management.ThreadMXBean;
 import dev.stele.cli.Cli;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.PatientClient;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Keys;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.DesiredState;
+import dev.stele.client.replica.Replica;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotWriter;
 import dev.stele.snapshot.place.PublishedSnapshot;
+import dev.stele.snapshot.place.SnapshotPlace;
+import dev.stele.snapshot.place.SnapshotPlaces;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,13 +58,16 @@ final class ReplicaRunCommandTest {
   }
 
   private void publish(long revision, String... keys) throws IOException {
+    publish(revision, ("{\"r\":" + revision + "}").getBytes(StandardCharsets.UTF_8), keys);
+  }
+
+  private void publish(long revision, byte[] body, String... keys) throws IOException {
     SnapshotHeader header =
         new SnapshotHeader("c-1", 1, revision, 1, 0, Instant.now(), List.of(), "test");
     Path file = published.resolve(PublishedSnapshot.of(header).name());
     try (OutputStream out = Files.newOutputStream(file);
         SnapshotWriter writer = new SnapshotWriter(out, header)) {
       for (String key : Stream.of(keys).sorted().toList()) {
-        byte[] body = ("{\"r\":" + revision + "}").getBytes(StandardCharsets.UTF_8);
         writer.write(new SnapshotFact(key, body, 1, revision, 1, Optional.empty(), "", revision));
       }
       writer.finish();
@@ -129,6 +139,37 @@ final class ReplicaRunCommandTest {
     publish(10, "settings/a", "settings/ab");
     assertThat(run("--to-dir", "facts", "--key", "settings/a").code()).isZero();
     assertThat(files("facts")).containsExactly("settings/a.json", "status.json");
+  }
+
+  @Test
+  void unchangedBodiesAreNotCopiedForEachRevision() throws IOException {
+    byte[] body = new byte[250_000];
+    publish(10, body, "settings/a");
+    DirectoryTarget target = DirectoryTarget.open(directory.resolve("facts"));
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    try (StoreClient client = StoreClient.connect(NOBODY);
+        SnapshotPlace place = SnapshotPlaces.open(published.toString());
+        Replica replica = client.replica(Selector.prefix("settings/")).place(place).start()) {
+      replica.awaitReady(Duration.ofSeconds(30));
+      // The second call loads the classes that compare views.
+      target.show(replica.view());
+      target.show(replica.view());
+      long before = threads.getCurrentThreadAllocatedBytes();
+      target.show(replica.view());
+      assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(body.length);
+    }
+  }
+
+  @Test
+  void anInvalidSelectionIsBadInput() {
+    for (String option : List.of("--key", "--selector")) {
+      for (String value : List.of("Settings/a", "settings//a", "/settings")) {
+        Result result = run("--to-dir", "facts", option, value);
+        assertThat(result.code()).as(result.err()).isEqualTo(2);
+        assertThat(result.err()).contains(option);
+        assertThat(directory.resolve("facts")).doesNotExist();
+      }
+    }
   }
 
   @Test
