@@ -12,6 +12,7 @@ import dev.stele.tls.TlsFiles;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,7 +80,11 @@ record RevertCli(String endpoint, Path directory) {
               if (method.getName().equals("facts")) {
                 beforeRequest.run();
               }
-              return method.invoke(real, arguments);
+              try {
+                return method.invoke(real, arguments);
+              } catch (InvocationTargetException e) {
+                throw e.getCause();
+              }
             });
   }
 

@@ -178,6 +178,17 @@ final class RevertTest {
   }
 
   @Test
+  void anInvalidSelectionIsBadInput() {
+    long then = put("app/selection", "old").modRevision();
+    put("app/selection", "new");
+    for (String selection : List.of("App/", "app//a", "app/ --exact", "app --exact")) {
+      Result result = run("revert " + selection + " --yes --to " + then);
+      assertThat(result.code()).as(result.err()).isEqualTo(2);
+      assertThat(result.err()).containsIgnoringCase("INVALID_FIELD: prefix");
+    }
+  }
+
+  @Test
   void everyCommandShowsTimesAndTakesThem() throws Exception {
     Instant began = Instant.now().minusMillis(1);
     Fact<byte[]> first = put("app/time/a", "one");
