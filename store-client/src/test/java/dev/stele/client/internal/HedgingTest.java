@@ -200,6 +200,22 @@ final class HedgingTest {
     assertThat(call).isCompleted();
   }
 
+  @ParameterizedTest
+  @EnumSource
+  void slowCallsThatOvertakeDoNotPreventAFailover(Method method) {
+    cluster.a.isSilent();
+    StoreClient client = cluster.client("a:1", "b:1");
+    CompletableFuture<?> call = method.call(client);
+    pass(200);
+    for (int i = 0; i < 3; i++) {
+      script(cluster.a, Response.SUCCESS, 500);
+      CompletableFuture<?> later = client.facts().get(WEB);
+      pass(500);
+      assertThat(later).isCompleted();
+    }
+    assertThat(call).isCompleted();
+  }
+
   @Test
   void rateLimitedHedgeKeepsTheFirstAttempt() {
     script(cluster.a, Response.SUCCESS, 3_000);

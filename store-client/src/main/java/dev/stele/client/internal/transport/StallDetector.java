@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Tells a silent connection from a slow one. A call has stalled if neither it nor any other slow
  * work on its connection has made progress for the call's stall timeout. Thread-safe.
  *
- * <p>Fast responses are not progress: a node with a hung disk still serves stale reads, and a proxy
- * may pass other calls to other nodes.
+ * <p>Fast responses and responses to later calls are not progress: a node with a hung disk still
+ * serves stale reads, and a proxy may pass other calls to other nodes.
  */
 final class StallDetector extends ClientStreamTracer.Factory {
   /** A message that is still arriving after this time shows a slow link. */
@@ -24,6 +24,9 @@ final class StallDetector extends ClientStreamTracer.Factory {
 
   /** A call was slow if it took its stall timeout divided by this. */
   private static final int SLOW_CALL_PART = 4;
+
+  /** Calls that are sent within this time may be answered in any order. */
+  private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final TransportThread loop;
   private final Scheduler scheduler;
@@ -34,10 +37,16 @@ final class StallDetector extends ClientStreamTracer.Factory {
   private boolean checkScheduled;
   private volatile long progressNanos;
 
+  // The slow call that was answered last.
+  private long slowSentNanos;
+  private long slowAnsweredNanos;
+
   StallDetector(TransportThread loop, Scheduler scheduler) {
     this.loop = loop;
     this.scheduler = scheduler;
     this.progressNanos = scheduler.nanoTime();
+    this.slowSentNanos = progressNanos;
+    this.slowAnsweredNanos = progressNanos;
   }
 
   /** Starts to monitor a call that is about to be sent. */
@@ -55,7 +64,8 @@ final class StallDetector extends ClientStreamTracer.Factory {
   synchronized void remove(OutgoingCall<?, ?> call, boolean answered) {
     calls.remove(call);
     if (answered && scheduler.nanoTime() - call.sentNanos >= call.stallNanos / SLOW_CALL_PART) {
-      progressed();
+      slowSentNanos = call.sentNanos;
+      slowAnsweredNanos = scheduler.nanoTime();
     }
   }
 
@@ -79,6 +89,9 @@ final class StallDetector extends ClientStreamTracer.Factory {
     OutgoingCall<?, ?> oldest = oldestFirst.next();
     long now = scheduler.nanoTime();
     long silentNanos = Math.min(now - oldest.sentNanos, now - progressNanos);
+    if (slowSentNanos - oldest.sentNanos <= BURST_NANOS) {
+      silentNanos = Math.min(silentNanos, now - slowAnsweredNanos);
+    }
     if (silentNanos < oldest.stallNanos) {
       loop.schedule(oldest.stallNanos - silentNanos, this::check);
       return null;
