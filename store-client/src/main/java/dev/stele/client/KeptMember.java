@@ -60,7 +60,11 @@ public interface KeptMember extends AutoCloseable {
    */
   void report(Member.Health health);
 
-  /** Replaces the member's free capacity. The store writes only significant changes. */
+  /**
+   * Replaces the member's free capacity. The store writes only significant changes.
+   *
+   * @throws IllegalArgumentException if a value is negative
+   */
   void report(Map<String, Long> capacity);
 
   /**

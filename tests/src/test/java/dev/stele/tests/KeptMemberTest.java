@@ -21,6 +21,7 @@ import dev.stele.client.ServiceWatch;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.kind.Endpoint;
 import dev.stele.client.kind.Member;
@@ -182,6 +183,43 @@ final class KeptMemberTest {
       admin.facts().delete(Keys.endpoint("taken/x")).join();
       eventually(() -> member.problems().isEmpty());
       assertThat(admin.services().resolve("taken").join()).containsOnlyKeys("x");
+    }
+  }
+
+  @Test
+  void aNegativeCapacityIsRejectedAndDoesNotBlockLaterChanges() {
+    try (KeptMember member = admin.members().keepRegistered(service("negative"))) {
+      assertThatThrownBy(() -> member.report(Map.of("slots", -1L)))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContaining("slots");
+      member.report(Health.DRAINING);
+      assertThat(member.registered()).succeedsWithin(TIMEOUT);
+    }
+  }
+
+  @Test
+  void aDeletedMemberRegistersAgainAtItsNextReport() {
+    try (KeptMember member = admin.members().keepRegistered(service("deleted"))) {
+      member.registered().join();
+      admin.facts().delete(Keys.member("deleted")).join();
+      member.report(Map.of("slots", 1L));
+      assertThat(member.registered()).succeedsWithin(TIMEOUT);
+      assertThat(admin.services().resolveHealthy("deleted").join()).containsOnlyKeys("deleted");
+    }
+  }
+
+  @Test
+  void anExhaustedQuotaFailsTheWaitUntilCapacityIsFree() {
+    assertThat(command(adminFiles, List.of("tenant", "set", "small", "--max-leases=1")).code())
+        .isZero();
+    MemberHandle other = admin.members().register(service("small/a")).join();
+    try (KeptMember member = admin.members().keepRegistered(service("small/b"))) {
+      assertThat(member.registered())
+          .failsWithin(TIMEOUT)
+          .withThrowableThat()
+          .withCauseInstanceOf(LimitExceededException.class);
+      other.deregister().join();
+      eventually(() -> member.current().isPresent());
     }
   }
 
@@ -403,9 +441,14 @@ final class KeptMemberTest {
   }
 
   private static CliRun.Result registerCommand(TlsFiles files, String... more) {
-    List<String> words = new ArrayList<>(List.of("member", "register", "cli", "--keep"));
-    words.add("--address=" + ADDRESS);
+    return command(
+        files, List.of("member", "register", "cli", "--keep", "--address=" + ADDRESS), more);
+  }
+
+  private static CliRun.Result command(TlsFiles files, List<String> start, String... more) {
+    List<String> words = new ArrayList<>(start);
     words.add("--endpoints=" + cluster.endpoints().get(0));
+    words.add("--timeout=" + TIMEOUT.toSeconds() + "s");
     words.add("--ca=" + files.authorities());
     words.add("--cert=" + files.certificate().orElseThrow());
     words.add("--cert-key=" + files.key().orElseThrow());

@@ -13,6 +13,7 @@ import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.InvalidRequestException;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
@@ -30,6 +31,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -45,6 +47,10 @@ final class DefaultKeptMember extends Component implements KeptMember {
 
   /** Runs listeners and completes futures, so that the application cannot delay a campaign. */
   private static final Executor CALLBACKS = new ListenerExecutor("stele-client-member-");
+
+  /** Unlike overload and rate limits, these do not end by themselves. */
+  private static final Set<Reason> FULL =
+      Set.of(Reason.KIND_FULL, Reason.STORE_FULL, Reason.LIMIT_REACHED);
 
   private final AtomicReference<MemberSpec> wanted;
   private final Scheduler time;
@@ -233,6 +239,7 @@ final class DefaultKeptMember extends Component implements KeptMember {
           || cause instanceof ForbiddenException
           || cause instanceof AlreadyExistsException
           || cause instanceof FencedException
+          || (cause instanceof LimitExceededException limit && FULL.contains(limit.reason()))
           || cause instanceof TlsException) {
         failWaiters(cause);
       }

@@ -56,6 +56,7 @@ record MemberSpec(
   }
 
   private MemberSpec withReport(Health health, Map<String, Long> capacity, long healthSetAt) {
+    capacity.forEach(MemberSpec::checkCapacity);
     Member old = registration.member();
     Member member = new Member(old.address(), 0, capacity, health, old.labels());
     return new MemberSpec(
@@ -99,6 +100,13 @@ record MemberSpec(
         > MAX_NAME_BYTES) {
       throw new IllegalArgumentException(
           "the member's name must be at most " + MAX_NAME_BYTES + " bytes, but is '" + name + "'");
+    }
+  }
+
+  private static void checkCapacity(String name, long value) {
+    if (value < 0) {
+      throw new IllegalArgumentException(
+          "the capacity '" + name + "' must not be negative, but is " + value);
     }
   }
 
