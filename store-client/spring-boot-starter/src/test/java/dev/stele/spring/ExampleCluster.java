@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import static dev.stele.spring.ExampleNetwork.host;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.stele.server.testing.FreePorts;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -15,9 +15,12 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -25,27 +28,34 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Three processes of the embedding example's jar, with default JVM flags. */
+/**
+ * Three processes of the embedding example's jar, with default JVM flags, each on a host of its
+ * own. Runs in the project's directory, {@linkplain ExampleNetwork#sandboxed sandboxed}.
+ */
 final class ExampleCluster implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final int SIZE = 3;
+  private static final List<Integer> ALL = IntStream.range(0, SIZE).boxed().toList();
 
-  /** The node's three, and the application's. */
-  private static final int PORTS = 4;
-
-  private final Path project;
-  private final int firstPort = FreePorts.findRow(SIZE * PORTS);
+  private final ExampleNetwork network;
+  private final JobRuns jobs = new JobRuns(ALL.stream().map(ExampleCluster::log).toList());
   private final Process[] processes = new Process[SIZE];
   private final HttpClient http = HttpClient.newHttpClient();
   private final List<Integer> acknowledged = new CopyOnWriteArrayList<>();
   private volatile boolean writing = true;
 
-  ExampleCluster(Path project) {
-    this.project = project;
+  private ExampleCluster(ExampleNetwork network) {
+    this.network = network;
+  }
+
+  public static void main(String[] arguments) throws Exception {
+    try (ExampleCluster cluster = new ExampleCluster(new ExampleNetwork(SIZE))) {
+      cluster.survivesFaults();
+    }
   }
 
   /** Every write that any instance acknowledges meanwhile is reconciled in the end. */
-  void survivesRestartsAndAKill() throws Exception {
+  private void survivesFaults() throws Exception {
     stopsWhileItWaitsForTheOthers();
     for (int i = 0; i < SIZE; i++) {
       start(i);
@@ -53,15 +63,19 @@ final class ExampleCluster implements AutoCloseable {
     IntStream.range(0, SIZE).forEach(this::awaitReady);
     CompletableFuture<Void> writer =
         CompletableFuture.runAsync(this::write, task -> new Thread(task, "writer").start());
-    for (int i = 0; i < SIZE; i++) {
-      processes[i].destroy();
-      restartOnceExited(i);
-      assertThat(Files.readString(log(i))).contains("manner=orderly");
+    awaitRecovery("the start", ALL);
+    List<Integer> notRestarted = new ArrayList<>(ALL);
+    while (!notRestarted.isEmpty()) {
+      int instance = awaitJobOnOneOf(notRestarted);
+      notRestarted.remove(Integer.valueOf(instance));
+      restart(instance);
     }
-    await().atMost(TIMEOUT).until(() -> leader() >= 0);
-    int leader = Math.max(0, leader());
-    processes[leader].destroyForcibly();
-    restartOnceExited(leader);
+    // Each of these faults hits the cluster's leader while it runs the job.
+    partition(awaitJobOnOneOf(List.of(awaitLeader())));
+    int leader = awaitJobOnOneOf(List.of(awaitLeader()));
+    processes[leader].destroyForcibly().waitFor();
+    jobs.killed(leader);
+    restartAfter("a kill -9", leader);
     writing = false;
     writer.join();
 
@@ -81,6 +95,7 @@ final class ExampleCluster implements AutoCloseable {
     assertThat(Files.readString(log(leader)))
         .doesNotContainPattern("INFO .*] o(rg)?[.]a(pache)?[.]r");
     System.out.println(acknowledged.size() + " acknowledged writes were reconciled");
+    System.out.println(jobs.startedAfter(Instant.EPOCH).size() + " job runs did not overlap");
   }
 
   private void stopsWhileItWaitsForTheOthers() throws Exception {
@@ -93,43 +108,111 @@ final class ExampleCluster implements AutoCloseable {
     Files.delete(log(0));
   }
 
-  private void restartOnceExited(int instance) throws Exception {
+  private void restart(int instance) throws Exception {
+    int before = Files.readString(log(instance)).length();
+    processes[instance].destroy();
     assertThat(processes[instance].waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
-    int before = acknowledged.size();
-    await("writes while an instance is down")
+    assertThat(Files.readString(log(instance)).substring(before))
+        .contains("manner=orderly")
+        .doesNotContain("cannot release the lock");
+    restartAfter("a shutdown", instance);
+  }
+
+  private void partition(int instance) throws Exception {
+    network.isolate(instance);
+    Instant isolated = Instant.now();
+    awaitRecovery("a partition", allBut(instance));
+    assertThat(jobs.startedAfter(isolated)).doesNotContain(instance);
+    await("discovery from the cache")
         .atMost(TIMEOUT)
-        .until(() -> acknowledged.size() > before + 5);
+        .until(() -> get(instance, "peer").body().equals(answerOf(instance)));
+    network.heal(instance);
+    awaitRecovery("the partition's end", ALL);
+    awaitJobOnOneOf(List.of(instance));
+  }
+
+  private void restartAfter(String fault, int instance) throws Exception {
+    awaitRecovery(fault, allBut(instance));
     start(instance);
     awaitReady(instance);
+    awaitRecovery("a restart", ALL);
+  }
+
+  /** Calls, jobs and writes all work again on these instances. */
+  private void awaitRecovery(String event, List<Integer> live) throws IOException {
+    Instant since = Instant.now();
+    int writes = acknowledged.size();
+    for (int caller : live) {
+      await("calls of instance " + caller + " after " + event)
+          .atMost(TIMEOUT)
+          .ignoreExceptionsInstanceOf(IOException.class)
+          .untilAsserted(() -> assertCallsReach(caller, live));
+    }
+    long millis = Duration.between(since, Instant.now()).toMillis();
+    System.out.println("calls recovered " + millis + " ms after " + event);
+    await("jobs after " + event).atMost(TIMEOUT).until(() -> !jobs.startedAfter(since).isEmpty());
+    await("writes after " + event).atMost(TIMEOUT).until(() -> acknowledged.size() > writes + 5);
+    jobs.assertNoOverlap();
+  }
+
+  /** Two rounds of calls all succeed, and reach every live instance. */
+  private void assertCallsReach(int caller, List<Integer> live) throws Exception {
+    List<String> answers = new ArrayList<>();
+    for (int call = 0; call < 2 * SIZE; call++) {
+      answers.add(get(caller, "peer").body());
+    }
+    assertThat(answers).hasSameElementsAs(live.stream().map(ExampleCluster::answerOf).toList());
+  }
+
+  /** Returns the instance, just after it has started a run. */
+  private int awaitJobOnOneOf(List<Integer> instances) {
+    Instant since = Instant.now();
+    return await("a job on one of " + instances)
+        .atMost(TIMEOUT)
+        .until(
+            () -> jobs.startedAfter(since).stream().filter(instances::contains).findFirst(),
+            Optional::isPresent)
+        .orElseThrow();
+  }
+
+  private static String answerOf(int instance) {
+    return "instance " + instance + "\n";
+  }
+
+  private static List<Integer> allBut(int instance) {
+    return ALL.stream().filter(other -> other != instance).toList();
   }
 
   private void start(int instance) throws IOException {
     String nodes =
-        IntStream.range(0, SIZE)
-            .mapToObj(i -> "n%s=127.0.0.1:%s/127.0.0.1:%s".formatted(i, port(i), port(i) + 1))
+        ALL.stream()
+            .map(i -> "n%s=%s:7400/%s:7401".formatted(i, host(i), host(i)))
             .collect(Collectors.joining(","));
+    String[] command =
+        ExampleNetwork.at(
+            instance,
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            "-jar",
+            "target/machines.jar",
+            "--instance=" + instance,
+            "--server.address=" + host(instance),
+            "--stele.embedded.nodes=" + nodes,
+            "--stele.embedded.settings.raft.allow-unauthenticated-network=true",
+            "--stele.embedded.settings.raft.min-free-space=0B",
+            "--stele.embedded.settings.storage.reserve=0B");
     processes[instance] =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-jar",
-                "target/machines.jar",
-                "--instance=" + instance,
-                "--server.port=" + (port(instance) + PORTS - 1),
-                "--stele.embedded.nodes=" + nodes,
-                "--stele.embedded.settings.raft.min-free-space=0B",
-                "--stele.embedded.settings.storage.reserve=0B")
-            .directory(project.toFile())
+        new ProcessBuilder(command)
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log(instance).toFile()))
             .start();
   }
 
-  private int port(int instance) {
-    return firstPort + PORTS * instance;
+  private static Path log(int instance) {
+    return Path.of("instance-" + instance + ".log");
   }
 
-  private Path log(int instance) {
-    return project.resolve("instance-" + instance + ".log");
+  private int awaitLeader() {
+    return await().atMost(TIMEOUT).until(this::leader, leader -> leader >= 0);
   }
 
   private void awaitReady(int instance) {
@@ -179,7 +262,7 @@ final class ExampleCluster implements AutoCloseable {
 
   private HttpRequest.Builder request(int instance, String path) {
     return HttpRequest.newBuilder(
-            URI.create("http://127.0.0.1:" + (port(instance) + PORTS - 1) + "/" + path))
+            URI.create("http://" + host(instance) + ":808" + instance + "/" + path))
         .timeout(Duration.ofSeconds(30));
   }
 

@@ -6,6 +6,7 @@ import static dev.stele.spring.ExternalProject.ROOT;
 import static dev.stele.spring.ExternalProject.VERSION;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
@@ -24,10 +25,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Builds src/test/application outside this tree against the packaged jars, runs its tests, and then
@@ -40,7 +41,10 @@ final class SpringBootVersionsIT {
 
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
   @TempDir private static Path repository;
-  @TempDir private Path directory;
+
+  @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+  private Path directory;
+
   private ExternalProject project;
 
   @BeforeAll
@@ -120,13 +124,33 @@ final class SpringBootVersionsIT {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"spring-boot.version", "spring-boot-4.version"})
-  void threeInstancesOfTheEmbeddingExampleLoseNothing(String boot) throws Exception {
+  @CsvSource({
+    "spring-boot.version, spring-cloud.version, shedlock.version",
+    "spring-boot-4.version, spring-cloud-boot-4.version, shedlock-7.version"
+  })
+  void threeInstancesOfTheEmbeddingExampleLoseNothing(String boot, String cloud, String shedLock)
+      throws Exception {
+    assumeTrue(ExampleNetwork.isAvailable(), "needs unshare, ip and user namespaces");
     project.copy(ROOT.resolve("store-client/examples/embedded"), Map.of());
     project.build(
-        "-Dspring-boot.version=" + System.getProperty(boot), "-Dstele.version=" + VERSION);
-    try (ExampleCluster cluster = new ExampleCluster(directory)) {
-      cluster.survivesRestartsAndAKill();
+        "-Dspring-boot.version=" + System.getProperty(boot),
+        "-Dspring-cloud.version=" + System.getProperty(cloud),
+        "-Dshedlock.version=" + System.getProperty(shedLock),
+        "-Dstele.version=" + VERSION);
+    Process cluster =
+        project.start(
+            ExampleNetwork.sandboxed(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                QUICK_JVM,
+                "-cp",
+                System.getProperty("java.class.path"),
+                ExampleCluster.class.getName()));
+    try {
+      assertThat(cluster.waitFor(20, TimeUnit.MINUTES)).as(project.output()).isTrue();
+      assertThat(cluster.exitValue()).as(project.output()).isZero();
+      System.out.print(project.output());
+    } finally {
+      cluster.destroyForcibly().waitFor();
     }
   }
 
