@@ -78,7 +78,7 @@ final class SpringBootVersionsIT {
             "STELE",
             VERSION));
     assertThat(project.build())
-        .contains("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0")
+        .contains("Tests run: 3, Failures: 0, Errors: 0, Skipped: 0")
         .doesNotContainPattern(
             "(DEBUG|INFO|WARN|ERROR) .*(ratis|\\.server\\.(boot|consensus|wire))");
 
