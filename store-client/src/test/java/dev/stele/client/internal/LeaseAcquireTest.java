@@ -288,6 +288,17 @@ final class LeaseAcquireTest {
   }
 
   @Test
+  void cancelledAcquireFailsOverFromASilentNode() {
+    cluster.a.isSilent().isSilent();
+    cluster.b.fails(isHeld());
+    Leases leases = cluster.client("a:1", "b:1").leases();
+    leases.acquire("x", TEN.waitingUpTo(Duration.ofSeconds(30))).cancel(true);
+    assertThat(cluster.a.calls()).isEqualTo(2);
+    pass(3_000);
+    assertThat(cluster.b.calls()).isOne();
+  }
+
+  @Test
   void acquireCancelledBeforeSendingIsNeverSent() {
     // One for those that wait at the node, and one for the others.
     cluster.a.isSilentAtHello().isSilentAtHello();

@@ -53,7 +53,6 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private final RpcClient rpcClient;
   private final RpcCall<Q, A, R> rpcCall;
   private final long deadlineNanos;
-  private final long stallNanos;
   private final long minRetryNanos;
   private final long readyByNanos;
   private final Executor callbacks;
@@ -78,6 +77,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private @Nullable Attempt<Q, A, R> current;
 
   private Phase phase = Phase.TRYING;
+  private long stallNanos;
   private int attempts;
   private boolean owesToken;
   private boolean reopened;
@@ -308,6 +308,8 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   void expedite() {
     execute(
         () -> {
+          // The node no longer holds the request, so silence now means a stall.
+          stallNanos = rpcClient.stallNanos();
           if (current != null) {
             expedited = true;
             current.cancel();
