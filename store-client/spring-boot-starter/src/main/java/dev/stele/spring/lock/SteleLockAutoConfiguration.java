@@ -3,6 +3,7 @@ package dev.stele.spring.lock;
 
 import dev.stele.client.StoreClient;
 import java.time.Duration;
+import java.util.List;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -62,16 +63,9 @@ public class SteleLockAutoConfiguration {
       return new SteleLockProvider(store, properties.namespace());
     }
 
-    /** A scheduler may wait for its jobs when it closes, and they need the client to unlock. */
     @Bean
-    static BeanFactoryPostProcessor steleClientsCloseAfterSchedulers() {
-      return beans -> {
-        for (String client : beans.getBeanNamesForType(StoreClient.class, false, false)) {
-          for (String scheduler : beans.getBeanNamesForType(TaskScheduler.class, false, false)) {
-            beans.registerDependentBean(client, scheduler);
-          }
-        }
-      };
+    static BeanFactoryPostProcessor steleLockProvidersCloseAfterSchedulers() {
+      return closeAfterSchedulers(SteleLockProvider.class);
     }
   }
 
@@ -85,6 +79,24 @@ public class SteleLockAutoConfiguration {
     SteleLockRegistry steleLockRegistry(StoreClient store, RegistryProperties properties) {
       return new SteleLockRegistry(store, properties.prefix(), properties.ttl());
     }
+
+    @Bean
+    static BeanFactoryPostProcessor steleLockRegistriesCloseAfterSchedulers() {
+      return closeAfterSchedulers(SteleLockRegistry.class);
+    }
+  }
+
+  /** A closing scheduler waits for its jobs or interrupts them. They need the client to unlock. */
+  private static BeanFactoryPostProcessor closeAfterSchedulers(Class<?> adapter) {
+    return beans -> {
+      for (Class<?> type : List.of(StoreClient.class, adapter)) {
+        for (String needed : beans.getBeanNamesForType(type, false, false)) {
+          for (String scheduler : beans.getBeanNamesForType(TaskScheduler.class, false, false)) {
+            beans.registerDependentBean(needed, scheduler);
+          }
+        }
+      }
+    };
   }
 
   @Bean

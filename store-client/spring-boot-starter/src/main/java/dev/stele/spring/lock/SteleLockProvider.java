@@ -22,6 +22,7 @@ import net.javacrumbs.shedlock.support.LockException;
 import net.javacrumbs.shedlock.support.Utils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 
 /**
@@ -32,12 +33,13 @@ import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
  * releases nothing, because the job may still be running. The provider itself needs no closing.
  * Thread-safe.
  */
-public final class SteleLockProvider implements ExtensibleLockProvider {
+public final class SteleLockProvider implements ExtensibleLockProvider, DisposableBean {
   static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(1);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
   private static final Logger LOG = LoggerFactory.getLogger(SteleLockProvider.class);
 
   private final String host = Utils.getHostname().replaceAll("[^\\w.-]", "_");
+  private final HeldLocks held = new HeldLocks();
   private final StoreClient store;
   private final JobLocks locks;
   private final LongSupplier nanoTime;
@@ -90,7 +92,14 @@ public final class SteleLockProvider implements ExtensibleLockProvider {
     if (now - due >= 0 && nextCleanupNanos.compareAndSet(due, now + CLEANUP_INTERVAL.toNanos())) {
       background.execute(this::cleanUp);
     }
+    held.locked();
     return Optional.of(lock);
+  }
+
+  /** Waits up to 3 s for running jobs to unlock, before Spring closes the client. */
+  @Override
+  public void destroy() {
+    held.awaitNone();
   }
 
   private void cleanUp() {
@@ -163,6 +172,8 @@ public final class SteleLockProvider implements ExtensibleLockProvider {
             key.text(),
             e.getMessage());
         releaseLater(afterMillis);
+      } finally {
+        held.unlocked();
       }
     }
 

@@ -13,6 +13,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.dao.CannotAcquireLockException;
 import org.springframework.integration.support.locks.LockRegistry;
 
@@ -24,9 +25,10 @@ import org.springframework.integration.support.locks.LockRegistry;
  * {@code tryLock}. That call therefore throws {@link CannotAcquireLockException} in the last third
  * of the TTL, so that a leader that is cut off steps down before another can be elected.
  */
-public final class SteleLockRegistry implements LockRegistry {
+public final class SteleLockRegistry implements LockRegistry, DisposableBean {
   private static final Logger LOG = LoggerFactory.getLogger(SteleLockRegistry.class);
 
+  private final HeldLocks held = new HeldLocks();
   private final StoreClient store;
   private final String prefix;
   private final Duration ttl;
@@ -61,7 +63,13 @@ public final class SteleLockRegistry implements LockRegistry {
     return new RegistryLock(store.lock(prefix + key, ttl));
   }
 
-  private static final class RegistryLock implements Lock {
+  /** Waits up to 3 s for holders to unlock, before Spring closes the client. */
+  @Override
+  public void destroy() {
+    held.awaitNone();
+  }
+
+  private final class RegistryLock implements Lock {
     private final FencedLock lock;
     private volatile boolean failing;
 
@@ -72,16 +80,18 @@ public final class SteleLockRegistry implements LockRegistry {
     @Override
     public void lock() {
       lock.lock();
+      count(true);
     }
 
     @Override
     public void lockInterruptibly() throws InterruptedException {
       lock.lockInterruptibly();
+      count(true);
     }
 
     @Override
     public boolean tryLock() {
-      return lock.tryLock();
+      return count(lock.tryLock());
     }
 
     @Override
@@ -91,7 +101,7 @@ public final class SteleLockRegistry implements LockRegistry {
           throw new CannotAcquireLockException(
               "the " + lock + " was not renewed for two thirds of its TTL, and is about to expire");
         }
-        boolean acquired = lock.tryLock(time, unit);
+        boolean acquired = count(lock.tryLock(time, unit));
         failing = false;
         return acquired;
       } catch (SteleException | LockLostException | CannotAcquireLockException e) {
@@ -104,10 +114,29 @@ public final class SteleLockRegistry implements LockRegistry {
       }
     }
 
+    private boolean count(boolean acquired) {
+      if (acquired && lock.holdCount() == 1) {
+        held.locked();
+      }
+      return acquired;
+    }
+
     @Override
-    @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
     public void unlock() {
-      if (lock.holdCount() != 1 || !isInDoubt()) {
+      if (lock.holdCount() != 1) {
+        lock.unlock();
+        return;
+      }
+      try {
+        release();
+      } finally {
+        held.unlocked();
+      }
+    }
+
+    @SuppressWarnings("FutureReturnValueIgnored") // the TTL ends it if the release does not
+    private void release() {
+      if (!isInDoubt()) {
         lock.unlock();
         return;
       }

@@ -3,6 +3,7 @@ package dev.stele.spring.lock;
 
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.StoreClient;
 import dev.stele.server.testing.StoreExtension;
@@ -11,7 +12,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -21,6 +26,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.ApplicationContext;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
@@ -77,6 +83,7 @@ final class SteleLockAutoConfigurationIT {
               assertThat(context.getBean(LockRegistry.class).obtain("a").tryLock()).isTrue();
               assertThat(context.getBean(StoreClient.class).lock("shop/a").lease().ttl())
                   .hasMinutes(1);
+              context.getBean(LockRegistry.class).obtain("a").unlock();
             });
   }
 
@@ -96,7 +103,55 @@ final class SteleLockAutoConfigurationIT {
     enabled
         .withBean(ThreadPoolTaskScheduler.class, () -> scheduler)
         .run(context -> running.set(context.getBean(LockProvider.class).lock(job).orElseThrow()));
-    enabled.run(context -> assertThat(context.getBean(LockProvider.class).lock(job)).isPresent());
+    enabled.run(context -> context.getBean(LockProvider.class).lock(job).orElseThrow().unlock());
+  }
+
+  @Test
+  void aJobThatIsInterruptedAtShutdownCanUnlock() {
+    LockConfiguration job = new LockConfiguration(Instant.EPOCH, "late", Duration.ofDays(1), ZERO);
+    closeWhileLocked(
+        context -> context.getBean(LockProvider.class).lock(job).orElseThrow()::unlock);
+    enabled.run(context -> context.getBean(LockProvider.class).lock(job).orElseThrow().unlock());
+  }
+
+  @Test
+  void aLeaderThatIsInterruptedAtShutdownCanUnlock() {
+    closeWhileLocked(
+        context -> {
+          Lock lock = context.getBean(LockRegistry.class).obtain("late");
+          lock.lock();
+          return lock::unlock;
+        });
+    enabled.run(
+        context ->
+            assertThat(context.getBean(StoreClient.class).lock("locks/late").tryLock()).isTrue());
+  }
+
+  /** The holder is interrupted by its scheduler, and unlocks only once the closing thread waits. */
+  private void closeWhileLocked(Function<ApplicationContext, Runnable> lock) {
+    Thread closing = Thread.currentThread();
+    ThreadPoolTaskScheduler scheduler = new ThreadPoolTaskScheduler();
+    // Skips the 30 s for which Spring waits before it interrupts.
+    scheduler.setAcceptTasksAfterContextClose(true);
+    CountDownLatch locked = new CountDownLatch(1);
+    enabled
+        .withPropertyValues("stele.lock-registry.ttl=1h")
+        .withBean(ThreadPoolTaskScheduler.class, () -> scheduler)
+        .run(
+            context -> {
+              scheduler.execute(
+                  () -> {
+                    Runnable unlock = lock.apply(context);
+                    locked.countDown();
+                    try {
+                      new CountDownLatch(1).await();
+                    } catch (InterruptedException e) {
+                      await().until(() -> closing.getState().name().endsWith("WAITING"));
+                      unlock.run();
+                    }
+                  });
+              assertThat(locked.await(60, TimeUnit.SECONDS)).isTrue();
+            });
   }
 
   private static void assertFails(ApplicationContextRunner application, String message) {
