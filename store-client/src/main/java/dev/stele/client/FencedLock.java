@@ -21,8 +21,9 @@ import java.util.concurrent.locks.Lock;
  *
  * <p>The lock is a lease, which the client renews. It is <em>lost</em> if renewals fail for its
  * TTL. Any other thread can then acquire it, even one of this process, so fence writes with {@link
- * #facts} or {@link #token}. A thread that has lost the lock must still unlock it; until then, its
- * attempts to lock it throw {@link LockLostException}.
+ * #facts} or {@link #token}. A thread that has lost the lock should still unlock it. Its attempts
+ * to lock it throw {@link LockLostException} until then, or until {@link #isHeldByCurrentThread}
+ * has returned false.
  *
  * <p>Every method that acquires the lock throws a {@link dev.stele.client.error.SteleException} if
  * waiting cannot help: the client is closed or lacks permission, a quota is reached, or the store
@@ -113,7 +114,10 @@ public interface FencedLock extends Lock {
    */
   LeaseHandle lease();
 
-  /** Whether this thread has locked it and has not lost it. Sends no request. */
+  /**
+   * Whether this thread has locked it and has not lost it. Sends no request. Once this has returned
+   * false, the thread's next acquisition discards its lost holds.
+   */
   boolean isHeldByCurrentThread();
 
   /** How often this thread must still call {@link #unlock}, even after a loss. */

@@ -21,6 +21,7 @@ import dev.stele.client.error.UnavailableException;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.testing.ClientLink;
 import dev.stele.server.testing.StoreExtension;
+import io.micrometer.observation.ObservationRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,9 +29,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -130,7 +133,6 @@ final class FencedLockTest {
     brief.lease().lost().get(30, SECONDS);
     theirs.lock();
     link.heal();
-    assertThat(brief.isHeldByCurrentThread()).isFalse();
     assertThatThrownBy(() -> write(brief.facts())).isInstanceOf(FencedException.class);
     for (Runnable call :
         List.<Runnable>of(
@@ -143,6 +145,61 @@ final class FencedLockTest {
     assertThat(brief.tryLock()).isFalse();
     theirs.unlock();
     lockOnce(mine);
+  }
+
+  @Test
+  void aThreadThatUnlocksOnlyWhatItHoldsCanLockAgainAfterALoss() throws Exception {
+    mine.lock();
+    mine.lease().release().join();
+    assertThat(mine.isHeldByCurrentThread()).isFalse();
+    assertThatThrownBy(mine::unlock).isInstanceOf(LockLostException.class);
+
+    FencedLock.Hold lost = mine.hold();
+    mine.lock();
+    lost.lease().release().join();
+    assertThat(mine.isHeldByCurrentThread()).isFalse();
+    try (FencedLock.Hold next = mine.hold()) {
+      assertThatThrownBy(lost::close).isInstanceOf(IllegalMonitorStateException.class);
+      assertThatThrownBy(() -> write(lost.facts())).isInstanceOf(FencedException.class);
+      write(next.facts());
+    }
+    assertThat(stored()).isEmpty();
+    assertThatThrownBy(mine::unlock).isInstanceOf(IllegalMonitorStateException.class);
+  }
+
+  @Test
+  void waitersThatTimeOutTogetherShareTheStoresResponse() throws Exception {
+    theirs.lock();
+    AtomicInteger requests = new AtomicInteger();
+    ObservationRegistry counting = ObservationRegistry.create();
+    counting
+        .observationConfig()
+        .observationHandler(context -> true)
+        .observationPredicate((request, context) -> requests.incrementAndGet() > 0);
+    try (StoreClient busy =
+        StoreClient.builder().endpoints(STORE.endpoints()).observationRegistry(counting).build()) {
+      FencedLock lock = busy.lock(name, TTL);
+      Task<Long> first = start(() -> lockOnce(lock));
+      awaitWaiters(1);
+      // A starved store may respond too late.
+      await()
+          .atMost(30, SECONDS)
+          .ignoreException(ExecutionException.class)
+          .untilAsserted(
+              () -> {
+                requests.set(0);
+                List<Task<Boolean>> waiters = new ArrayList<>();
+                for (int i = 0; i < 20; i++) {
+                  waiters.add(start(() -> lock.tryLock(500, MILLISECONDS)));
+                }
+                for (Task<Boolean> waiter : waiters) {
+                  assertThat(waiter.result()).isFalse();
+                }
+                assertThat(requests).hasValueBetween(1, 10);
+              });
+      theirs.unlock();
+      assertThat(first.result()).isPositive();
+    }
   }
 
   @Test

@@ -79,6 +79,10 @@ final class DefaultFencedLock implements FencedLock {
       throw new InterruptedException();
     }
     Ownership own = locks.owned(leaseName);
+    if (own != null && own.knowsLoss) {
+      leave(own.lease, own.lease.status());
+      own = null;
+    }
     if (own == null) {
       return new LockWait(locks, leaseName, options, waitNanos, interruptible).acquire();
     }
@@ -93,15 +97,19 @@ final class DefaultFencedLock implements FencedLock {
     Ownership own = own();
     LeaseStatus status = own.lease.status();
     if (--own.count == 0) {
-      locks.leave(leaseName);
-      if (status.loss().isEmpty()) {
-        awaitRelease(own.lease);
-      } else if (status.loss().get() == LeaseLoss.EXPIRED) {
-        // The store may still have it. The token protects a successor.
-        CompletableFuture<?> unused = locks.release(own.lease);
-      }
+      leave(own.lease, status);
     }
     checkNotLost(own.lease, status);
+  }
+
+  private void leave(LeaseHandle lease, LeaseStatus status) {
+    locks.leave(leaseName);
+    if (status.loss().isEmpty()) {
+      awaitRelease(lease);
+    } else if (status.loss().get() == LeaseLoss.EXPIRED) {
+      // The store may still have it. The token protects a successor.
+      CompletableFuture<?> unused = locks.release(lease);
+    }
   }
 
   /** Waits, so that the lock is free when unlock returns, and so that a revocation is reported. */
@@ -145,7 +153,11 @@ final class DefaultFencedLock implements FencedLock {
   @Override
   public boolean isHeldByCurrentThread() {
     Ownership own = locks.owned(leaseName);
-    return own != null && !own.isLost();
+    if (own == null) {
+      return false;
+    }
+    own.knowsLoss = own.isLost();
+    return !own.knowsLoss;
   }
 
   @Override

@@ -38,6 +38,11 @@ final class LockWait {
   /** Even the shortest wait may need a connection and a commit. */
   private static final long MIN_LIMIT_NANOS = MILLISECONDS.toNanos(1_000);
 
+  /**
+   * A response to another thread counts for this one if it arrives in this last part of the wait.
+   */
+  private static final long RECENT_NANOS = MILLISECONDS.toNanos(1_000);
+
   /** An acquisition reports an outage only when it ends, so this bounds the time until the log. */
   private static final long SLICE_NANOS = Duration.ofSeconds(30).toNanos();
 
@@ -78,8 +83,7 @@ final class LockWait {
     boolean turn = false;
     try {
       turn = awaitTurn(lock);
-      // Without a turn, it still asks the store: the thread ahead may be waiting out an outage.
-      lease = request(lock);
+      lease = turn || waitNanos == 0 ? request(lock) : requestWithoutTurn(lock);
       return lease != null;
     } finally {
       if (lease == null) {
@@ -104,13 +108,42 @@ final class LockWait {
     return true;
   }
 
+  /** The thread ahead may be waiting out an outage, so "held" needs a recent response. */
+  private @Nullable LeaseHandle requestWithoutTurn(Locks.InUse lock) throws InterruptedException {
+    if (isKnownHeld(lock)) {
+      return null;
+    }
+    boolean admitted = lock.lastAttempt.tryAcquire(limitNanos - elapsedNanos(), NANOSECONDS);
+    try {
+      if (isKnownHeld(lock)) {
+        return null;
+      }
+      if (!admitted) {
+        throw timedOut(null);
+      }
+      return request(lock);
+    } finally {
+      if (admitted) {
+        lock.lastAttempt.release();
+      }
+    }
+  }
+
+  private boolean isKnownHeld(Locks.InUse lock) {
+    Long seenNanos = lock.seenHeldNanos;
+    return lock.isHeld()
+        || (seenNanos != null && seenNanos - beganNanos > Math.max(0, waitNanos - RECENT_NANOS));
+  }
+
   private @Nullable LeaseHandle request(Locks.InUse lock) throws InterruptedException {
     for (int attempts = 0; !(isOver() && lock.isHeld()); attempts++) {
       try {
         LeaseHandle lease = attempt();
+        lock.seenHeldNanos = locks.time.nanoTime();
         locks.steps.succeeded(step(name));
         return lease;
       } catch (LeaseHeldException held) {
+        lock.seenHeldNanos = locks.time.nanoTime();
         locks.steps.succeeded(step(name));
         if (isOver()) {
           return null;
@@ -148,8 +181,7 @@ final class LockWait {
       throw e;
     } catch (TimeoutException e) {
       giveUp(request);
-      throw unavailable(
-          "the store did not respond within " + NANOSECONDS.toMillis(limitNanos) + " ms", e);
+      throw timedOut(e);
     }
   }
 
@@ -182,6 +214,11 @@ final class LockWait {
     } else {
       new ClientFuture<>().completeOnTimeout(true, pauseNanos, NANOSECONDS).join();
     }
+  }
+
+  private UnavailableException timedOut(@Nullable Throwable cause) {
+    return unavailable(
+        "the store did not respond within " + NANOSECONDS.toMillis(limitNanos) + " ms", cause);
   }
 
   private UnavailableException unavailable(String why, @Nullable Throwable cause) {

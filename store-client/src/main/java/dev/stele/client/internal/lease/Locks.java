@@ -26,10 +26,13 @@ public final class Locks {
   final BackgroundSteps steps;
   private final Map<String, InUse> inUse = new ConcurrentHashMap<>();
 
-  /** One thread's lease, and how often it has locked it. Only that thread uses the count. */
+  /** One thread's lease, and how often it has locked it. Only that thread changes it. */
   static final class Ownership {
     final LeaseHandle lease;
     int count = 1;
+
+    /** Whether the thread was told that it does not hold the lock, and so may never unlock it. */
+    boolean knowsLoss;
 
     Ownership(LeaseHandle lease) {
       this.lease = lease;
@@ -44,6 +47,12 @@ public final class Locks {
   static final class InUse {
     /** Admits the longest waiter to the store's queue, so that many waiters cost one request. */
     final Semaphore turn = new Semaphore(1, true);
+
+    /** Admits one waiter whose turn never came, so that the others can use its response. */
+    final Semaphore lastAttempt = new Semaphore(1, true);
+
+    /** When the store last responded that the lock is held, by this client or another. */
+    volatile @Nullable Long seenHeldNanos;
 
     /**
      * The holder, and the threads that have lost the lock but not unlocked it. Its updates also
