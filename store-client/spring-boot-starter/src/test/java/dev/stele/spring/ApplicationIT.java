@@ -35,6 +35,7 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
+import org.springframework.test.context.TestPropertySource;
 
 /** An application with a controller and an elector, on the packaged client and test cluster. */
 @SpringBootTest(
@@ -53,6 +54,8 @@ import org.springframework.core.env.Environment;
       "stele.token-file=prod/token"
     })
 @AutoConfigureStele
+// Spring would reject this if @AutoConfigureStele had a @TestPropertySource too.
+@TestPropertySource(properties = "spring.main.banner-mode=off", inheritProperties = false)
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("integration")
 final class ApplicationIT {

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
@@ -19,8 +20,11 @@ import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
+import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /** Reads the imported documents before any bean exists, with a client of its own. */
@@ -40,6 +44,7 @@ final class StartupImport
     if (locations.isEmpty() || !binder.bind("stele.enabled", Boolean.class).orElse(true)) {
       return;
     }
+    deferInTests(event.getSpringApplication().getMainApplicationClass(), environment);
     SteleConfigProperties config = binder.bindOrCreate("stele.config", SteleConfigProperties.class);
     boolean embedded =
         binder.bind("stele.embedded", Bindable.mapOf(String.class, Object.class)).isBound()
@@ -70,6 +75,22 @@ final class StartupImport
           environment.getPropertySources().addBefore(read.location.toString(), imported);
         }
       }
+    }
+  }
+
+  /**
+   * A test's cluster does not exist yet, and its documents must not come from the real one. A
+   * {@code TestPropertySource} on the annotation would conflict with the test's own.
+   */
+  private static void deferInTests(@Nullable Class<?> main, ConfigurableEnvironment environment) {
+    if (main != null
+        && MergedAnnotations.search(MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
+            .withEnclosingClasses(ClassUtils::isInnerClass)
+            .from(main)
+            .isPresent("dev.stele.spring.test.AutoConfigureStele")) {
+      Map<String, Object> deferred =
+          Map.of("stele.config.deferred", true, "stele.config.cache-file", "");
+      environment.getPropertySources().addFirst(new MapPropertySource("steleTest", deferred));
     }
   }
 

@@ -10,7 +10,6 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import org.springframework.test.context.ContextCustomizerFactories;
 import org.springframework.test.context.TestExecutionListeners;
-import org.springframework.test.context.TestPropertySource;
 
 /**
  * Gives the application context of a Spring test its own in-process cluster, and sets {@code
@@ -29,13 +28,6 @@ import org.springframework.test.context.TestPropertySource;
 @TestExecutionListeners(
     listeners = TestCluster.Recovery.class,
     mergeMode = TestExecutionListeners.MergeMode.MERGE_WITH_DEFAULTS)
-// Configuration is imported before the test's cluster exists, and must not come from the real one.
-@TestPropertySource(
-    properties = {
-      "stele.config.deferred=true",
-      "stele.config.cache-file=",
-      "stele.cloud.discovery.cache-dir="
-    })
 public @interface AutoConfigureStele {
   /** The number of nodes, 1 to 9. */
   int nodes() default 1;

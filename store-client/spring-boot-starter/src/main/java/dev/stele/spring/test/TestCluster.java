@@ -45,6 +45,7 @@ record TestCluster(int nodes, Map<String, String> settings) implements ContextCu
     Map<String, Object> properties = new TreeMap<>();
     properties.put("stele.endpoints", String.join(",", cluster.endpoints()));
     properties.put("stele.embedded.enabled", "false");
+    properties.put("stele.cloud.discovery.cache-dir", "");
     if (Binder.get(context.getEnvironment())
         .bind("stele.embedded", Bindable.mapOf(String.class, Object.class))
         .isBound()) {
