@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -38,6 +39,9 @@ import org.springframework.cloud.context.config.annotation.RefreshScope;
 import org.springframework.cloud.context.refresh.ContextRefresher;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.validation.Errors;
+import org.springframework.validation.Validator;
 
 /** {@code spring.config.import=stele:NAME}. */
 final class ConfigImportIT {
@@ -72,7 +76,7 @@ final class ConfigImportIT {
     RefreshAutoConfiguration.class,
     ConfigurationPropertiesRebinderAutoConfiguration.class
   })
-  @EnableConfigurationProperties(Pool.class)
+  @EnableConfigurationProperties({Pool.class, Retry.class})
   static class Application {
     @Bean
     @RefreshScope
@@ -82,11 +86,53 @@ final class ConfigImportIT {
   }
 
   @ConfigurationProperties("pool")
-  static class Pool {
+  static class Pool implements Validator {
     volatile int size;
+    volatile List<String> hostNames = List.of();
+
+    @Override
+    public boolean supports(Class<?> type) {
+      return type == Pool.class;
+    }
+
+    @Override
+    public void validate(Object target, Errors errors) {
+      if (((Pool) target).size < 0) {
+        errors.reject("negative");
+      }
+    }
+
+    public void setHostNames(List<String> hostNames) {
+      this.hostNames = hostNames;
+    }
 
     public void setSize(int size) {
       this.size = size;
+    }
+  }
+
+  @ConfigurationProperties("retry")
+  record Retry(int attempts) {}
+
+  /** Wraps a property source, as Jasypt does. */
+  static class Decrypting extends MapPropertySource {
+    Decrypting(MapPropertySource source) {
+      super(source.getName(), source.getSource());
+    }
+
+    @Override
+    public @Nullable Object getProperty(String property) {
+      Object value = super.getProperty(property);
+      return value instanceof String text ? text.replace("encrypted", "plain") : value;
+    }
+
+    static void install(ConfigurableApplicationContext context) {
+      var sources = context.getEnvironment().getPropertySources();
+      for (var source : sources) {
+        if (source instanceof MapPropertySource map) {
+          sources.replace(map.getName(), new Decrypting(map));
+        }
+      }
     }
   }
 
@@ -181,6 +227,36 @@ final class ConfigImportIT {
   }
 
   @Test
+  void refreshesAWrappedPropertySource() {
+    put("wrapped", "pool.hostNames: [a, b]");
+    try (var app =
+        CloudApplications.of(Application.class, cluster)
+            .initializers(Decrypting::install)
+            .run("--spring.config.import=stele:wrapped")) {
+      put("wrapped", "pool.host_names: [encrypted]");
+      eventually(() -> assertThat(app.getBean(Pool.class).hostNames).containsExactly("plain"));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"pool.size: -1", "retry.attempts: many"})
+  void anInvalidNewPropertyReachesNeitherTheBeansNorTheCache(String property) throws IOException {
+    Path cache = directory.resolve("cache");
+    put("added", "limit: 1");
+    try (var app = run("stele:added", "stele.config.cache-file=" + cache)) {
+      List<String> good =
+          Files.readAllLines(cache).stream().filter(it -> !it.startsWith("#")).toList();
+      put("added", "limit: 2\n" + property);
+      eventually(() -> assertThat(health(app)).contains("Could not bind"));
+      assertThat(app.getBean(Pool.class).size).isZero();
+      assertThat(Files.readAllLines(cache)).containsAll(good);
+      put("added", "limit: 3");
+      eventually(() -> assertThat(health(app)).doesNotContain("refused"));
+      assertThat(resolve(app, "${limit}")).isEqualTo("3");
+    }
+  }
+
+  @Test
   void startsFromTheCacheOnlyIfTheStoreHasNothingBetter() throws Exception {
     String cache = "stele.config.cache-file=" + directory.resolve("cache");
     for (String version : List.of("1", "2")) {
@@ -193,8 +269,11 @@ final class ConfigImportIT {
     assertThatThrownBy(() -> run("stele:cached", cache)).hasMessageContaining("scopedTarget.limit");
     put("cached", "a: [");
     try (var app = run("stele:cached", cache)) {
-      eventually(() -> assertThat(health(app)).contains("malformed"));
+      eventually(() -> assertThat(health(app)).contains("refused=config/cached is malformed"));
       assertThat(resolve(app, "${a}")).isEqualTo("2");
+    }
+    try (var app = run("stele:cached", cache, "stele.config.refresh=false")) {
+      assertThat(health(app)).contains("malformed");
     }
     put("cached", "a: 3");
     cluster.stop(0);

@@ -13,6 +13,7 @@ import dev.stele.spring.internal.HealthDetails;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -27,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
-import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
 import org.springframework.util.StringUtils;
 
@@ -42,9 +43,9 @@ final class ConfigRefresher
 
   private final StoreClient client;
   private final SteleConfigProperties properties;
-  private final ConfigurableEnvironment environment;
+  private final ConfigurableApplicationContext context;
   private final Consumer<Set<String>> refreshBeans;
-  private final Map<String, ImportedDocument> documents = new ConcurrentHashMap<>();
+  private final Map<String, CurrentDocument> documents = new ConcurrentHashMap<>();
   private final Map<String, Replica> replicas = new ConcurrentHashMap<>();
   private volatile @Nullable String cacheProblem;
   private volatile boolean running;
@@ -54,15 +55,15 @@ final class ConfigRefresher
   ConfigRefresher(
       StoreClient client,
       SteleConfigProperties properties,
-      ConfigurableEnvironment environment,
+      ConfigurableApplicationContext context,
       Consumer<Set<String>> refreshBeans) {
     this.client = client;
     this.properties = properties;
-    this.environment = environment;
+    this.context = context;
     this.refreshBeans = refreshBeans;
-    for (PropertySource<?> source : environment.getPropertySources()) {
-      if (source instanceof ImportedDocument imported) {
-        documents.put(imported.key.text(), imported);
+    for (PropertySource<?> source : context.getEnvironment().getPropertySources()) {
+      if (source.getSource() instanceof CurrentDocument current) {
+        documents.put(current.version.key.text(), current);
       }
     }
   }
@@ -71,11 +72,13 @@ final class ConfigRefresher
   public synchronized void start() {
     running = true;
     documents.forEach(
-        (key, imported) -> {
+        (key, current) -> {
+          ImportedDocument imported = current.version;
           if (imported.origin != Origin.STORE && !properties.deferred()) {
             LOG.warn(
-                "could not import {} from Stele; starting {}",
+                "could not import {} from Stele ({}); starting {}",
                 key,
+                current.startupProblem,
                 imported.origin == Origin.CACHE ? "with the cached version" : "without it");
           }
           if (properties.refresh()) {
@@ -100,12 +103,12 @@ final class ConfigRefresher
     if (!running) {
       return Verdict.refuse("the application is stopping");
     }
-    ImportedDocument before = documents.get(key);
+    CurrentDocument current = documents.get(key);
+    ImportedDocument before = current.version;
     try {
       ImportedDocument next =
-          before.with(view.get(before.key).map(Fact::body), Origin.STORE, environment);
-      replace(before, next);
-      documents.put(key, next);
+          before.with(view.get(before.key).map(Fact::body), Origin.STORE, context.getEnvironment());
+      replace(current, next);
     } catch (RuntimeException e) {
       LOG.warn("refused the new version of {}, and kept the last good one", key, e);
       return Verdict.refuse(Objects.requireNonNullElse(e.getMessage(), e.toString()));
@@ -114,16 +117,20 @@ final class ConfigRefresher
     return Verdict.accept();
   }
 
-  private void replace(ImportedDocument before, ImportedDocument next) {
+  private void replace(CurrentDocument current, ImportedDocument next) {
+    ImportedDocument before = current.version;
     Set<String> changed = next.difference(before);
-    environment.getPropertySources().replace(next.getName(), next);
     if (changed.isEmpty()) {
+      current.version = next;
       return;
     }
+    List<Runnable> trials = TrialBindings.passing(context);
+    current.version = next;
     try {
+      trials.forEach(Runnable::run);
       refreshBeans.accept(changed);
     } catch (RuntimeException refused) {
-      environment.getPropertySources().replace(before.getName(), before);
+      current.version = before;
       refreshBeans.accept(changed);
       throw refused;
     }
@@ -135,7 +142,9 @@ final class ConfigRefresher
       return;
     }
     try {
-      CacheFile.write(Path.of(properties.cacheFile()), documents.values());
+      CacheFile.write(
+          Path.of(properties.cacheFile()),
+          documents.values().stream().map(it -> it.version).toList());
       cacheProblem = null;
     } catch (IOException e) {
       if (cacheProblem == null) {
@@ -158,10 +167,14 @@ final class ConfigRefresher
   public void addTo(Map<String, Object> details) {
     Map<String, Object> all = new TreeMap<>();
     documents.forEach(
-        (key, imported) -> {
+        (key, current) -> {
+          ImportedDocument imported = current.version;
           Map<String, Object> one = new LinkedHashMap<>();
           one.put("source", imported.origin.name());
           one.put("present", imported.document.isPresent());
+          if (imported.origin != Origin.STORE && current.startupProblem != null) {
+            one.put("startupProblem", current.startupProblem);
+          }
           Optional<ReplicaStatus> status =
               Optional.ofNullable(replicas.get(key)).map(Replica::status);
           status.flatMap(ReplicaStatus::refused).ifPresent(it -> one.put("refused", it.reason()));

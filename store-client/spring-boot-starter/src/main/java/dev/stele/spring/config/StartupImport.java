@@ -70,7 +70,8 @@ final class StartupImport
         }
       }
       for (Read read : reads) {
-        ImportedDocument imported = read.finish(config, environment);
+        MapPropertySource imported =
+            new MapPropertySource(read.unread.getName(), read.finish(config, environment));
         if (!environment.getPropertySources().contains(imported.getName())) {
           environment.getPropertySources().addBefore(read.location.toString(), imported);
         }
@@ -99,38 +100,46 @@ final class StartupImport
       ImportedDocument unread,
       @Nullable CompletableFuture<Got<ConfigDocument>> response) {
     /** The store's version, else the cached one, else none if the application can do without. */
-    ImportedDocument finish(SteleConfigProperties config, Environment environment) {
-      Throwable fatal = null;
+    CurrentDocument finish(SteleConfigProperties config, Environment environment) {
+      Throwable failure = null;
+      boolean fatal = false;
       try {
         if (response != null) {
-          return unread.with(response.join().fact().map(Fact::body), Origin.STORE, environment);
+          return new CurrentDocument(
+              unread.with(response.join().fact().map(Fact::body), Origin.STORE, environment), null);
         }
       } catch (CompletionException unreadable) {
-        fatal = location.required ? unreadable.getCause() : null;
+        failure = unreadable.getCause();
+        fatal = location.required;
       } catch (IllegalArgumentException invalid) {
-        fatal = invalid;
+        failure = invalid;
+        fatal = true;
       }
       String noCache = "stele.config.cache-file is not set";
       try {
         if (StringUtils.hasText(config.cacheFile())) {
-          return unread.with(
-              CacheFile.read(Path.of(config.cacheFile()), unread.key), Origin.CACHE, environment);
+          return new CurrentDocument(
+              unread.with(
+                  CacheFile.read(Path.of(config.cacheFile()), unread.key),
+                  Origin.CACHE,
+                  environment),
+              failure);
         }
       } catch (IOException | IllegalArgumentException e) {
         noCache = e.toString();
       }
-      if (fatal == null) {
-        return unread;
+      if (!fatal) {
+        return new CurrentDocument(unread, failure);
       }
       throw new IllegalStateException(
           "cannot import "
               + location
               + ": "
-              + fatal.getMessage()
+              + failure.getMessage()
               + " (no cached version: "
               + noCache
               + ")",
-          fatal);
+          failure);
     }
   }
 }

@@ -44,7 +44,7 @@ public class SteleConfigAutoConfiguration {
     return new ConfigRefresher(
         client,
         properties,
-        context.getEnvironment(),
+        context,
         hasCloud ? changed -> CloudBeans.refresh(context, changed) : changed -> {});
   }
 
