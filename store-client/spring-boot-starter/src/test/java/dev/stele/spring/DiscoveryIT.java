@@ -161,14 +161,18 @@ final class DiscoveryIT {
     try (var app = service("caller", caller).run()) {
       assertThat(app.getBean(DiscoveryClient.class).getServices()).contains("db");
     }
+    put("queue", "one", 1);
+    try (var app = service("caller", caller).sources(FirstLookup.class).run()) {
+      assertThat(app.getBean(FirstLookup.class).services).contains("queue");
+    }
     try (var early = service("early", PREFIX + "ttl=2s").run()) {
       eventually(() -> assertThat(uris(early, "early")).hasSize(1));
       cluster.stop(0);
       eventually(() -> assertThat(health(early)).contains("registered=false", "trouble="));
       assertThat(uris(early, "db")).containsExactly("http://127.0.0.1:81");
-      try (var cached = service("caller", caller).run();
+      try (var cached = service("caller", caller).run("--stele.request-timeout=2s");
           var late = service("late", "stele.request-timeout=2s").run()) {
-        assertThat(uris(cached, "db")).hasSize(1);
+        eventually(() -> assertThat(uris(cached, "db")).hasSize(1));
         assertThatThrownBy(() -> uris(late, "db")).isInstanceOf(UnavailableException.class);
         assertThatThrownBy(late.getBean(ReactiveDiscoveryClient.class).getServices()::blockLast)
             .isInstanceOf(UnavailableException.class);
@@ -202,6 +206,14 @@ final class DiscoveryIT {
       eventually(() -> assertThat(uris(app, "own")).hasSize(1));
     }
     assertThat(web.endpointsAtStop).isZero();
+  }
+
+  static class FirstLookup {
+    final List<String> services;
+
+    FirstLookup(DiscoveryClient discovery) {
+      services = discovery.getServices();
+    }
   }
 
   /** Stops in the phase in which a web server begins to refuse requests. */

@@ -50,21 +50,28 @@ final class ServiceCache implements HealthDetails, SmartLifecycle, AutoCloseable
       Duration timeout,
       ApplicationEventPublisher events) {
     InformerBuilder builder = client.informer().select(Kinds.ENDPOINT, "").select(Kinds.MEMBER, "");
+    CompletableFuture<Long> revision = CompletableFuture.completedFuture(0L);
     if (StringUtils.hasText(directory)) {
       builder.cache(Path.of(directory));
+      // The disk copy may be days old, so catch up first if the store responds.
+      revision =
+          client
+              .facts()
+              .get(FactKey.of(Kinds.MEMBER, "any"))
+              .handle((got, failure) -> failure == null ? got.info().revision() : 0L);
     }
     this.events = events;
     informer = builder.start();
     started =
-        informer
-            .atLeast(0)
+        revision
+            .thenCompose(informer::atLeast)
             .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
             .handle((view, failure) -> this);
   }
 
   /**
-   * Completes when the cache is loaded or the timeout has passed. Until it is loaded, reads throw
-   * with the cause.
+   * Completes when the cache is up to date or the timeout has passed. Until it is loaded, reads
+   * throw with the cause.
    */
   CompletableFuture<ServiceCache> started() {
     return started;
