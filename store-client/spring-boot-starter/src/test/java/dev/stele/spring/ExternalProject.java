@@ -29,6 +29,9 @@ final class ExternalProject {
           "stele-testing", "store-server/testing",
           "stele-spring-boot-starter", "store-client/spring-boot-starter");
 
+  /** The Maven repository that .ci/release has written, to test it instead of the packaged jars. */
+  private static final String RELEASE = System.getProperty("release.repository", "");
+
   private final Path repository;
   private final Path project;
 
@@ -39,6 +42,9 @@ final class ExternalProject {
 
   /** Installs the packaged jars in a test's repository, so that none stays in the user's. */
   static void install(Path repository) throws IOException {
+    if (!RELEASE.isEmpty()) {
+      return;
+    }
     for (Map.Entry<String, String> module : MODULES.entrySet()) {
       String name = module.getKey() + "-" + VERSION;
       Path from = ROOT.resolve(module.getValue());
@@ -75,6 +81,12 @@ final class ExternalProject {
         "<id>own</id><releases><checksumPolicy>ignore</checksumPolicy></releases><url>"
             + Path.of(System.getProperty("local.repository")).toUri()
             + "</url>";
+    String release =
+        RELEASE.isEmpty()
+            ? ""
+            : "<repository><id>release</id><url>"
+                + Path.of(RELEASE).toUri()
+                + "</url></repository>";
     // As global settings, so that the user's mirrors and proxies still apply.
     Files.writeString(
         project.resolve("settings.xml"),
@@ -82,11 +94,11 @@ final class ExternalProject {
         <settings><profiles><profile>
           <id>own</id>
           <activation><activeByDefault>true</activeByDefault></activation>
-          <repositories><repository>%1$s</repository></repositories>
+          <repositories>%2$s<repository>%1$s</repository></repositories>
           <pluginRepositories><pluginRepository>%1$s</pluginRepository></pluginRepositories>
         </profile></profiles></settings>
         """
-            .formatted(own));
+            .formatted(own, release));
     List<String> command =
         new ArrayList<>(List.of("mvn", "-B", "-ntp", "-gs", "settings.xml", "package"));
     command.addAll(List.of("-Dmaven.repo.local=" + repository, "-DargLine=" + QUICK_JVM));
