@@ -324,8 +324,20 @@ public final class CallPipeline {
   }
 
   private void ended(OutgoingCall<?, ?> call) {
+    stopCounting(call);
     call.stage = Stage.ENDED;
-    calls.decrementAndGet();
+  }
+
+  /**
+   * Frees the capacity of a call that has ended or stalled, on the transport thread. Stalled calls
+   * must not keep out their own hedges. They time out after two more stall timeouts, which bounds
+   * their number.
+   */
+  void stopCounting(OutgoingCall<?, ?> call) {
+    if (call.counted && call.stage != Stage.ENDED) {
+      call.counted = false;
+      calls.decrementAndGet();
+    }
   }
 
   private void cancelNow(OutgoingCall<?, ?> call) {

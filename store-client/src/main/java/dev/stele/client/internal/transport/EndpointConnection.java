@@ -166,11 +166,11 @@ public final class EndpointConnection {
     call.sentBy = this;
     call.identity = factory.identity();
     Open there = open();
+    call.pipeline = call.codec == null ? null : there.together;
     if (stallNanos < timeoutNanos) {
       there.stalls.add(call, stallNanos);
     }
     if (call.codec != null) {
-      call.pipeline = there.together;
       there.together.send(call, scheduler.nanoTime() + timeoutNanos);
     } else {
       EndpointConnection carrier = call.waits() ? reserveWait(MAX_OVERFLOW_CONNECTIONS) : this;

@@ -43,6 +43,8 @@ public abstract class OutgoingCall<Q, A> {
   @Nullable OutgoingCall<?, ?> next;
   // Owned by the transport thread once the call is in its pipeline.
   Stage stage = Stage.WAITING;
+  // Whether it counts toward the pipeline's limit.
+  boolean counted = true;
   // Whether the pipeline's stream was opened before this call came.
   boolean joined;
   // The stream that it was sent on.

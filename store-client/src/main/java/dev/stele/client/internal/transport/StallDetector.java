@@ -75,6 +75,9 @@ final class StallDetector extends ClientStreamTracer.Factory {
 
   private void check() {
     for (OutgoingCall<?, ?> call = nextStalled(); call != null; call = nextStalled()) {
+      if (call.pipeline != null) {
+        call.pipeline.stopCounting(call);
+      }
       call.stalled();
     }
   }
