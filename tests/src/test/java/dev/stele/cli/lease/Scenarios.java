@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.stele.client.Calls;
 import dev.stele.client.FactKey;
+import dev.stele.client.FencedLock;
+import dev.stele.client.KeptMember;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseRef;
@@ -97,6 +99,8 @@ final class Scenarios {
 
     holding("LeaseHandle.close", Scenarios::lease);
     holding("MemberHandle.close", Scenarios::member);
+    holding("KeptMember.close", Scenarios::keptMember);
+    holding("Hold.close", Scenarios::hold);
     holding("ClaimHandle.close", s -> s.client.claims().next(s.name, s.ownerOfClaims()).join());
     working("Elector.close", Scenarios::elector);
     working("Controller.close", s -> stoppable(s, controller(s)));
@@ -108,10 +112,12 @@ final class Scenarios {
     working("StoreClient.close with a task", s -> client(s, true, Scenarios::task));
     holding("StoreClient.close with a lease", s -> client(s, true, Scenarios::lease));
     holding("StoreClient.close with a member", s -> client(s, true, Scenarios::member));
+    holding("StoreClient.close with a kept member", s -> client(s, false, Scenarios::keptMember));
     holding("StoreClient.close after an abandoned request", Scenarios::closedDuringARequest);
     // These own no lease, but must not keep the client from releasing one.
     beside("Watch.close", s -> s.client.watch(Selector.prefix("desired/")).start(batch -> {}));
     beside("ServiceWatch.close", s -> s.client.services().watch(s.name, (found, revision) -> {}));
+    beside("LeaderWatch.close", s -> s.client.watchLeader(s.name, leader -> {}));
     beside("Replica.close", Scenarios::replica);
     beside("Informer.close", Scenarios::informer);
     beside("Subscription.close", s -> informer(s).listen(changes -> {}));
@@ -121,6 +127,12 @@ final class Scenarios {
     beside("Work.close", s -> takenWork());
 
     WAITS.put("Calls.await", s -> endsAtOnce(() -> Calls.await(new CompletableFuture<>())));
+    WAITS.put("FencedLock.hold", s -> endsAtOnce(s.client.lock(s.name)::hold));
+    WAITS.put(
+        "FencedLock.lockInterruptibly", s -> endsAtOnce(s.client.lock(s.name)::lockInterruptibly));
+    WAITS.put(
+        "FencedLock.tryLock",
+        s -> endsAtOnce(() -> s.client.lock(s.name).tryLock(1, TimeUnit.HOURS)));
     WAITS.put("WorkQueue.take", s -> endsAtOnce(() -> WorkQueue.create().take()));
     WAITS.put(
         "Replica.awaitReady",
@@ -240,6 +252,24 @@ final class Scenarios {
 
   private static MemberHandle member(Scene s) {
     return s.client.members().register(registration(s)).join();
+  }
+
+  private static KeptMember keptMember(Scene s) {
+    KeptMember member = s.client.members().keepRegistered(registration(s));
+    member.registered().join();
+    return member;
+  }
+
+  /** A hold belongs to one thread, so the closing thread takes it. */
+  private static AutoCloseable hold(Scene s) {
+    return () -> {
+      boolean interrupted = Thread.interrupted();
+      FencedLock.Hold hold = s.client.lock(s.name, TTL).hold();
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+      hold.close();
+    };
   }
 
   private static Elector elector(Scene s) {
