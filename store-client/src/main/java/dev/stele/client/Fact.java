@@ -64,7 +64,15 @@ public record Fact<T>(
     if (!text.startsWith(kind.name() + "/")) {
       throw new IllegalArgumentException(text + " is not of kind " + kind.name());
     }
-    return Bodies.with(raw, FactKey.parse(kind, text), Bodies.decode(kind, raw.body()));
+    return new Fact<>(
+        FactKey.parse(kind, text),
+        Bodies.decode(kind, raw.body()),
+        raw.createRevision(),
+        raw.modRevision(),
+        raw.version(),
+        raw.lease(),
+        raw.by(),
+        raw.timeMillis());
   }
 
   /** The time of the last put; empty if it is unknown, as before feature level 6. */

@@ -133,7 +133,7 @@ public interface Facts {
    */
   default <T> CompletableFuture<Fact<T>> update(
       FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
-    return FactUpdates.standalone(this, key, change);
+    return FactUpdates.standalone(this::get, this::put, key, change);
   }
 
   /**

@@ -2,6 +2,7 @@
 package dev.stele.client;
 
 import dev.stele.client.internal.codec.Bodies;
+import dev.stele.client.internal.codec.FactCopies;
 import java.util.List;
 import java.util.Optional;
 
@@ -43,6 +44,6 @@ public record TxnResult(
     if (!raw.key().text().equals(key.text())) {
       throw new IllegalArgumentException("the operation read " + raw.key() + ", not " + key);
     }
-    return Bodies.with(raw, key, Bodies.decode(key.kind(), raw.body()));
+    return FactCopies.with(raw, key, Bodies.decode(key.kind(), raw.body()));
   }
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.check;
 
-import dev.stele.client.Selector;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Objects;
 import java.util.regex.Pattern;
 
@@ -39,28 +37,6 @@ public final class Names {
     return kind + "/" + namePrefix;
   }
 
-  /** Returns {@code selector} if it can select a key. */
-  public static Selector selector(Selector selector) {
-    keyOf(Objects.requireNonNull(selector, "selector"));
-    if (selector instanceof Selector.Prefix one && !one.prefix().isEmpty()) {
-      startOfKey(one.prefix());
-
-    } else if (selector instanceof Selector.Range range && !range.to().isEmpty()) {
-      boolean ordered = Arrays.compareUnsigned(utf8(range.from()), utf8(range.to())) < 0;
-      require(ordered, "the end of the range", "must be after '" + range.from() + "'", range.to());
-    }
-    return selector;
-  }
-
-  /** Checks the key of a {@link Selector#key}, and accepts any other selector. */
-  public static void keyOf(Selector selector) {
-    if (selector instanceof Selector.Range range && range.to().equals(range.from() + '\0')) {
-      String key = range.from();
-      startOfKey(key);
-      require(key.contains("/") && !key.endsWith("/"), "the key", "must be kind/name", key);
-    }
-  }
-
   /** Returns {@code text} if UTF-8 can represent it. Encoding would turn it into another name. */
   public static String text(String what, String text) {
     Objects.requireNonNull(text, what);
@@ -75,11 +51,11 @@ public final class Names {
     return text;
   }
 
-  private static byte[] utf8(String text) {
+  static byte[] utf8(String text) {
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
-  private static void startOfKey(String start) {
+  static void startOfKey(String start) {
     String[] parts = start.split("/", 2);
     prefix(parts[0], parts.length == 1 ? "" : parts[1]);
   }
@@ -92,7 +68,7 @@ public final class Names {
     require(!("/" + start).contains("//"), what, "must not begin with '/' or contain '//'", start);
   }
 
-  private static void require(boolean holds, String what, String rule, String actual) {
+  static void require(boolean holds, String what, String rule, String actual) {
     if (!holds) {
       throw new IllegalArgumentException(what + " " + rule + ", but is '" + actual + "'");
     }

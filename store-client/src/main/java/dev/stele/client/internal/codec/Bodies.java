@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.codec;
 
-import dev.stele.client.Fact;
-import dev.stele.client.FactKey;
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.FactKind;
 import java.util.Objects;
@@ -26,24 +24,6 @@ public final class Bodies {
 
   private static byte[] isolated(BodyCodec<?> codec, byte[] bytes) {
     return codec instanceof Copying ? bytes : bytes.clone();
-  }
-
-  /** Returns a cached fact as the application may have it. */
-  public static Fact<byte[]> copy(Fact<byte[]> cached) {
-    return with(cached, cached.key(), cached.body().clone());
-  }
-
-  /** Returns a fact with the metadata of {@code fact}. */
-  public static <T> Fact<T> with(Fact<?> fact, FactKey<T> key, T body) {
-    return new Fact<>(
-        key,
-        body,
-        fact.createRevision(),
-        fact.modRevision(),
-        fact.version(),
-        fact.lease(),
-        fact.by(),
-        fact.timeMillis());
   }
 
   /** Marks a codec whose bodies never share memory with its arrays, so that it needs no copy. */

@@ -12,6 +12,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.codec.Bodies;
+import dev.stele.client.internal.codec.FactCopies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -157,7 +158,7 @@ final class DefaultOutbox implements Outbox {
       refusals = 0;
     }
     if (fact != null) {
-      write.written.complete(Bodies.with(fact, write.key, write.body));
+      write.written.complete(FactCopies.with(fact, write.key, write.body));
     } else {
       write.written.completeExceptionally(failure);
     }

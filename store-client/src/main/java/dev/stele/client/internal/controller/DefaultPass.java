@@ -136,7 +136,8 @@ final class DefaultPass<T> implements Pass<T> {
     Facts facts = mandate.facts();
     long revision =
         await(
-            Bindings.put(facts, expect, standing.lease, it -> facts.raw().put(target, bytes, it))
+            Bindings.put(
+                    facts::get, expect, standing.lease, it -> facts.raw().put(target, bytes, it))
                 .thenApply(Written::revision));
     wrote(target, revision, new Standing(revision, bytes, standing.lease));
   }

@@ -2,7 +2,6 @@
 package dev.stele.client.internal.facts;
 
 import dev.stele.client.Expect;
-import dev.stele.client.Facts;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.PutOptions;
@@ -19,7 +18,7 @@ public final class Bindings {
 
   /** Writes a fact that was bound to {@code lease} when it was read. */
   public static <R> CompletableFuture<R> put(
-      Facts facts,
+      FactReader facts,
       Expect expect,
       Optional<LeaseRef> lease,
       Function<PutOptions, CompletableFuture<R>> send) {
@@ -49,7 +48,7 @@ public final class Bindings {
    * Finds the current token of a fact's lease: after a handover, the fact still shows the old one.
    * Use it only in a write that requires the fact to be unchanged.
    */
-  public static CompletableFuture<LeaseRef> current(Facts facts, LeaseRef bound) {
+  public static CompletableFuture<LeaseRef> current(FactReader facts, LeaseRef bound) {
     return facts
         .get(Keys.raw("lease/" + bound.name()))
         .thenApply(

@@ -203,7 +203,7 @@ public final class DefaultFacts implements Facts {
   @Override
   public <T> CompletableFuture<Fact<T>> update(
       FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
-    return updates.start(this, key, change);
+    return updates.start(this::get, this::put, key, change);
   }
 
   @Override

@@ -4,9 +4,9 @@ package dev.stele.client.internal.facts;
 import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
-import dev.stele.client.Facts;
 import dev.stele.client.Got;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.PutOptions;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.LimitExceededException;
@@ -14,7 +14,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.codec.Bodies;
+import dev.stele.client.internal.codec.FactCopies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SystemScheduler;
 import dev.stele.client.internal.transport.Backoff;
@@ -65,18 +65,27 @@ public final class FactUpdates implements AutoCloseable {
   private final Map<FactKey<?>, Turns> queues = new HashMap<>();
   private boolean closed;
 
+  /** The conditional write of an update. */
+  @FunctionalInterface
+  public interface Writer<T> {
+    CompletableFuture<Fact<T>> put(FactKey<T> key, T body, PutOptions options);
+  }
+
   /** The tasks of {@code time} must be allowed to run application code. */
   public FactUpdates(Scheduler time, long timeoutNanos) {
     this.time = time;
     this.timeoutNanos = timeoutNanos;
   }
 
-  /** Runs an update on an application's own implementation of {@link Facts}. */
+  /** Runs an update on an application's own implementation of {@code Facts}. */
   public static <T> CompletableFuture<Fact<T>> standalone(
-      Facts facts, FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
+      FactReader facts,
+      Writer<T> writer,
+      FactKey<T> key,
+      Function<? super Optional<T>, ? extends T> change) {
     Scheduler time = new SystemScheduler(SystemScheduler.THREAD);
     CompletableFuture<Fact<T>> result =
-        new FactUpdates(time, DEFAULT_TIMEOUT_NANOS).start(facts, key, change);
+        new FactUpdates(time, DEFAULT_TIMEOUT_NANOS).start(facts, writer, key, change);
     // Closing interrupts the timer's thread, which may still have the caller's callbacks to run.
     CompletableFuture<?> unused =
         result.whenComplete((fact, failure) -> time.schedule(0, time::close));
@@ -84,8 +93,11 @@ public final class FactUpdates implements AutoCloseable {
   }
 
   <T> CompletableFuture<Fact<T>> start(
-      Facts facts, FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
-    Update<T> update = new Update<>(facts, key, change);
+      FactReader facts,
+      Writer<T> writer,
+      FactKey<T> key,
+      Function<? super Optional<T>, ? extends T> change) {
+    Update<T> update = new Update<>(facts, writer, key, change);
     boolean queued = false;
     synchronized (this) {
       if (pending.size() >= MAX_PENDING) {
@@ -131,7 +143,8 @@ public final class FactUpdates implements AutoCloseable {
 
   /** One call. The outer lock guards the mutable fields that are not volatile. */
   private final class Update<T> {
-    private final Facts facts;
+    private final FactReader facts;
+    private final Writer<T> writer;
     private final FactKey<T> key;
     private final Function<? super Optional<T>, ? extends T> change;
     private final CompletableFuture<Fact<T>> result = new ClientFuture<>();
@@ -148,8 +161,13 @@ public final class FactUpdates implements AutoCloseable {
     private volatile long attemptStartNanos = time.nanoTime();
     private volatile Optional<LeaseRef> lease = Optional.empty();
 
-    Update(Facts facts, FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
+    Update(
+        FactReader facts,
+        Writer<T> writer,
+        FactKey<T> key,
+        Function<? super Optional<T>, ? extends T> change) {
       this.facts = facts;
+      this.writer = writer;
       this.key = Objects.requireNonNull(key, "key");
       this.change = Objects.requireNonNull(change, "change");
     }
@@ -198,14 +216,14 @@ public final class FactUpdates implements AutoCloseable {
       UpdateAttempt.Result<T> next = attempt.apply(got.fact().map(Fact::body), this::callFunction);
       if (!next.changed()) {
         releaseQueue();
-        finish(Bodies.with(got.fact().orElseThrow(), key, next.body()), null);
+        finish(FactCopies.with(got.fact().orElseThrow(), key, next.body()), null);
       } else if (mayWrite()) {
         CompletableFuture<?> unused =
             Bindings.put(
                     facts,
                     Expect.unchanged(got),
                     lease,
-                    options -> facts.put(key, next.body(), options))
+                    options -> writer.put(key, next.body(), options))
                 .whenComplete(this::written);
       }
     }

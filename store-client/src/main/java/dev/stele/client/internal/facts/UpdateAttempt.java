@@ -2,7 +2,6 @@
 package dev.stele.client.internal.facts;
 
 import dev.stele.client.FactKey;
-import dev.stele.client.Facts;
 import dev.stele.client.Got;
 import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.kind.BodyCodec;
@@ -26,7 +25,7 @@ final class UpdateAttempt<T> implements BodyCodec<T> {
     this.key = key;
   }
 
-  CompletableFuture<Got<T>> read(Facts facts) {
+  CompletableFuture<Got<T>> read(FactReader facts) {
     return facts.get(FactKey.parse(new FactKind<>(key.kind().name(), this), key.text()));
   }
 

@@ -7,7 +7,7 @@ import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
-import dev.stele.client.internal.codec.Bodies;
+import dev.stele.client.internal.codec.FactCopies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.replica.SharedReplicas.Attachment;
@@ -207,8 +207,8 @@ final class DefaultInformer implements Informer {
           Change it = changes.get(index);
           return new Change(
               it.key(),
-              it.before().map(Bodies::copy),
-              it.after().map(Bodies::copy),
+              it.before().map(FactCopies::copy),
+              it.after().map(FactCopies::copy),
               it.traceparent());
         }
 

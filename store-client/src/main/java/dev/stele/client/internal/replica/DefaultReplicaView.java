@@ -3,7 +3,7 @@ package dev.stele.client.internal.replica;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
-import dev.stele.client.internal.codec.Bodies;
+import dev.stele.client.internal.codec.FactCopies;
 import dev.stele.client.internal.codec.UnreadableException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.kind.FactKind;
@@ -170,7 +170,7 @@ final class DefaultReplicaView implements ReplicaView {
 
       @Override
       public Fact<byte[]> next() {
-        return Bodies.copy(cached.next());
+        return FactCopies.copy(cached.next());
       }
     };
   }

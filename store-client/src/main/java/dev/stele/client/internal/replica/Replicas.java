@@ -3,7 +3,7 @@ package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
 import dev.stele.client.internal.check.ClientClosed;
-import dev.stele.client.internal.check.Names;
+import dev.stele.client.internal.check.Selectors;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
@@ -58,7 +58,7 @@ public final class Replicas implements AutoCloseable {
 
   /** Prepares a replica. */
   public ReplicaBuilder draft(Selector selector) {
-    Names.selector(selector);
+    Selectors.check(selector);
     return new DefaultReplicaBuilder(this, new Selection(selector));
   }
 

@@ -257,7 +257,7 @@ final class RolloutPass {
     Optional<LeaseRef> lease = current.flatMap(Fact::lease);
     return lease.isEmpty()
         ? Operation.put(key, body)
-        : Operation.put(key, body, waits.await(Bindings.current(pass.facts(), lease.get())));
+        : Operation.put(key, body, waits.await(Bindings.current(pass.facts()::get, lease.get())));
   }
 
   private Optional<Fact<byte[]>> read(FactKey<byte[]> key) throws InterruptedException {

@@ -6,7 +6,7 @@ import dev.stele.client.Selector;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBuilder;
 import dev.stele.client.WatchListener;
-import dev.stele.client.internal.check.Names;
+import dev.stele.client.internal.check.Selectors;
 import dev.stele.client.internal.transport.HostPort;
 import dev.stele.client.internal.watch.WatchSpec.Start;
 import dev.stele.client.kind.FactKind;
@@ -41,7 +41,7 @@ final class DefaultWatchBuilder implements WatchBuilder {
     this.watches = watches;
     this.selector = Objects.requireNonNull(selector, "selector");
     // The store rejects other invalid selectors, but sees a key only as a valid range.
-    Names.keyOf(selector);
+    Selectors.checkKey(selector);
   }
 
   @Override
