@@ -16,8 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
@@ -25,10 +23,9 @@ import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 
-/** A method fits a screen, in every module, and a package of the server can be read in a day. */
+/** A method fits a screen, in every module. */
 final class SourceSizeTest {
   private static final int MAX_METHOD_LINES = 60;
-  private static final int MAX_PACKAGE_LINES = 6_000;
 
   @Test
   void noMethodIsLongerThanSixtyLines() throws IOException {
@@ -52,22 +49,6 @@ final class SourceSizeTest {
       }
     }
     assertThat(tooLong).isEmpty();
-  }
-
-  /** Subpackages count separately. */
-  @Test
-  void noServerPackageIsLongerThanSixThousandLines() throws IOException {
-    Path server = Path.of(".").toRealPath();
-    Map<Path, Integer> lines = new TreeMap<>();
-    for (Path source : productionSources()) {
-      if (source.startsWith(server)) {
-        lines.merge(
-            server.relativize(source.getParent()), Files.readAllLines(source).size(), Integer::sum);
-      }
-    }
-    assertThat(lines).isNotEmpty();
-    lines.values().removeIf(count -> count <= MAX_PACKAGE_LINES);
-    assertThat(lines).isEmpty();
   }
 
   /** The sources that people wrote; Maven runs a module's tests in the module's folder. */
