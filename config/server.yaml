@@ -75,7 +75,7 @@ node:
 
   # The highest feature level that the node supports, to emulate an older release in an upgrade
   # rehearsal. 0: no limit.
-  # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 7
+  # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 8
   max-feature-level: 0
 
   # A leader transfers leadership to a voter with a higher priority, once that voter has been ready

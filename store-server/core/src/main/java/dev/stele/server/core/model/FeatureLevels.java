@@ -122,5 +122,8 @@ public final class FeatureLevels {
   /** A store may grow to {@link Limits#STORE_MAX_BYTES}. */
   public static final int LARGE_STORE = 7;
 
+  /** Changes no rule of the state. A member can change its addresses, and a removed id return. */
+  public static final int MEMBER_UPDATES = 8;
+
   private FeatureLevels() {}
 }
