@@ -70,10 +70,11 @@ final class LeaderLeases {
     this.effects = effects;
     this.notes = notes;
     leases = new GrantedLeases(names);
-    leaseRenewals = new LeaseRenewals(term, effects, time, timings, this::roundConfirmed);
     expirations =
         new LeaseExpirations(
-            term, effects, time, timings, leases, this::expired, this::reopened, notes);
+            term, effects, time, timings, leases, source, this::expired, this::reopened, notes);
+    leaseRenewals =
+        new LeaseRenewals(term, effects, time, timings, expirations, this::roundConfirmed);
     checkpoints = new LeaseCheckpoints(term, effects, time, timings, leases, this::cleared);
     queues = new LeaseWaitQueues(leases::isHeld, effects);
     scannedTicks = time.ticks();
@@ -224,10 +225,8 @@ final class LeaderLeases {
       }
       if (!held.isDue(now)) {
         leases.schedule(held, checkpoints.nextPollAt(held));
-      } else if (expirations.hasRoom()) {
-        expirations.close(held);
       } else {
-        leaseRenewals.addDue(held);
+        expirations.close(held);
       }
     }
   }
@@ -279,7 +278,7 @@ final class LeaderLeases {
       scan(now);
     }
     checkpoints.begin();
-    leaseRenewals.begin(expirations.hasRoom());
+    leaseRenewals.begin();
   }
 
   /** How long the next {@link #tick} can wait if no event arrives. */
@@ -302,7 +301,7 @@ final class LeaderLeases {
     if (held.isClosing()) {
       expirations.again(held);
     } else if (held.isDue(now)) {
-      leaseRenewals.addDue(held);
+      expirations.addDue(held);
     } else {
       checkpoints.maintain(held, now);
       leases.schedule(held, checkpoints.nextPollAt(held));

@@ -9,6 +9,7 @@ import dev.stele.server.lease.GrantedLeases.GrantedLease;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
 import dev.stele.server.port.CommandLog.Proposal.Unknown;
+import java.util.List;
 import java.util.function.Consumer;
 
 /**
@@ -19,6 +20,12 @@ final class LeaseExpirations {
   /** The maximum number of expiries in flight: as many as fit into one log entry. */
   static final int MAX_IN_FLIGHT = 512;
 
+  /**
+   * No further batch begins while the expiries in flight change this many facts. They go ahead of
+   * all clients' writes, so this bounds how long those wait.
+   */
+  static final int MAX_CHANGES_IN_FLIGHT = 2_048;
+
   private final long term;
   private final TermEffects effects;
   private final LeaseTime time;
@@ -27,7 +34,10 @@ final class LeaseExpirations {
   private final Consumer<GrantedLease> ended;
   private final Consumer<GrantedLease> reopened;
   private final LeaseNotes notes;
+  private final LeaseSource source;
+  private final DueLeases due = new DueLeases(this::changes);
   private int inFlight;
+  private long changesInFlight;
 
   /**
    * @param ended called after a lease has ended
@@ -39,6 +49,7 @@ final class LeaseExpirations {
       LeaseTime time,
       LeaseTimings timings,
       GrantedLeases leases,
+      LeaseSource source,
       Consumer<GrantedLease> ended,
       Consumer<GrantedLease> reopened,
       LeaseNotes notes) {
@@ -47,24 +58,42 @@ final class LeaseExpirations {
     this.time = time;
     this.timings = timings;
     this.leases = leases;
+    this.source = source;
     this.ended = ended;
     this.reopened = reopened;
     this.notes = notes;
   }
 
-  /** Whether another expiry may be proposed now. */
-  boolean hasRoom() {
-    return inFlight < MAX_IN_FLIGHT;
+  /** Queues {@code held}, which is past its deadline. It can still be renewed. */
+  void addDue(GrantedLease held) {
+    due.add(held);
   }
 
-  /** Proposes the expiry of {@code held}. Call it only below the in-flight limit. */
+  /** Removes the queued leases that can expire after the next quorum check. */
+  List<GrantedLease> takeDue() {
+    return hasRoom()
+        ? due.take(MAX_IN_FLIGHT - inFlight, MAX_CHANGES_IN_FLIGHT - changesInFlight)
+        : List.of();
+  }
+
+  private boolean hasRoom() {
+    return inFlight < MAX_IN_FLIGHT && changesInFlight < MAX_CHANGES_IN_FLIGHT;
+  }
+
+  private long changes(GrantedLease held) {
+    return leases.contains(held) ? 1 + source.boundFacts(leases.lease(held).name()) : 0;
+  }
+
+  /** Proposes the expiry of {@code held}, which is from {@link #takeDue}. */
   void close(GrantedLease held) {
+    long changes = changes(held);
     held.close();
     inFlight++;
+    changesInFlight += changes;
     effects.propose(
         new ExpireLease(term, leases.lease(held)),
         time.ticks() + timings.proposeNanos(),
-        outcome -> decided(held, outcome));
+        outcome -> decided(held, changes, outcome));
   }
 
   /**
@@ -79,8 +108,9 @@ final class LeaseExpirations {
     }
   }
 
-  private void decided(GrantedLease held, Proposal outcome) {
+  private void decided(GrantedLease held, long changes, Proposal outcome) {
     inFlight--;
+    changesInFlight -= changes;
     if (!leases.contains(held)) {
       return;
     }

@@ -329,6 +329,13 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
       }
     }
 
+    @Override
+    public long boundFacts(String name) {
+      try (StateStore.Snapshot snapshot = store.snapshot()) {
+        return snapshot.leaseState(name).boundFacts();
+      }
+    }
+
     private static Holding holding(Fact fact, StateStore.Snapshot snapshot) {
       String name = fact.key().name();
       return new Holding(

@@ -7,9 +7,6 @@ import dev.stele.server.lease.GrantedLeases.RenewalList;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.Leadership.Confirmer.Leads;
 import dev.stele.server.port.Leadership.Confirmer.Unconfirmed;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 
 /**
@@ -22,11 +19,11 @@ final class LeaseRenewals {
   private final TermEffects effects;
   private final LeaseTime time;
   private final LeaseTimings timings;
+  private final LeaseExpirations expirations;
   private final ConfirmedRound roundConfirmed;
 
   private final RenewalList waiting = new RenewalList();
   private final RenewalList inRound = new RenewalList();
-  private final Deque<GrantedLease> dueWaiting = new ArrayDeque<>();
   private List<GrantedLease> dueInRound = List.of();
   private boolean inFlight;
   private boolean resting;
@@ -38,11 +35,13 @@ final class LeaseRenewals {
       TermEffects effects,
       LeaseTime time,
       LeaseTimings timings,
+      LeaseExpirations expirations,
       ConfirmedRound roundConfirmed) {
     this.term = term;
     this.effects = effects;
     this.time = time;
     this.timings = timings;
+    this.expirations = expirations;
     this.roundConfirmed = roundConfirmed;
   }
 
@@ -61,28 +60,17 @@ final class LeaseRenewals {
     waiting.add(renewal);
   }
 
-  /** Adds {@code held}, which is past its deadline, to the next round. */
-  void addDue(GrantedLease held) {
-    dueWaiting.add(held);
-  }
-
-  /**
-   * Starts a round if anything waits for one.
-   *
-   * @param endable whether leases past their deadline could be ended now
-   */
-  void begin(boolean endable) {
-    boolean forDue = endable && !dueWaiting.isEmpty();
-    if (inFlight || resting || (waiting.isEmpty() && !forDue)) {
+  /** Starts a round if anything waits for one. */
+  void begin() {
+    if (inFlight || resting) {
+      return;
+    }
+    dueInRound = expirations.takeDue();
+    if (waiting.isEmpty() && dueInRound.isEmpty()) {
       return;
     }
     inFlight = true;
     waiting.takeAll().forEach(inRound::add);
-    dueInRound = new ArrayList<>();
-    // Take no more leases than can be expired at once, to bound the work of a round.
-    while (!dueWaiting.isEmpty() && dueInRound.size() < LeaseExpirations.MAX_IN_FLIGHT) {
-      dueInRound.add(dueWaiting.remove());
-    }
     effects.confirm(time.ticks() + timings.confirmNanos(), this::confirmed);
   }
 
@@ -101,7 +89,7 @@ final class LeaseRenewals {
     }
     resting = true;
     renewals.forEach(waiting::add);
-    dueWaiting.addAll(due);
+    due.forEach(expirations::addDue);
   }
 
   /** Responds to renewals that have timed out, and requeues those from a failed round. */

@@ -4,14 +4,16 @@ package dev.stele.server.lease;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 
-/** Where a leader loads the held leases from when it starts its timers. */
-@FunctionalInterface
+/** The held leases in the applied state of this node. */
 interface LeaseSource {
   /**
    * Visits the leases that are held in the applied state of this node, one by one, because all of
    * their names may not fit the heap. Returns the revision of that state.
    */
   long load(Consumer<Holding> visitor);
+
+  /** The number of facts that are bound to the lease {@code name}. */
+  long boundFacts(String name);
 
   /**
    * A held lease.

@@ -55,12 +55,12 @@ import java.util.OptionalLong;
  * </ul>
  *
  * <p><b>How long a lease can outlive its holder.</b> Let D be the time for a scan, for the
- * confirmation in progress and another one, and for a commit, which up to {@value
- * LeaseExpirations#MAX_IN_FLIGHT} leases share. A lease ends TTL + D after its last renewal
- * arrived. This only counts time during which a ready leader has a majority and is not paused. With
- * n changes of leaders in between, it takes at most (n + 1) · (TTL + D), where D also includes
- * reading the held leases at the start of a term. For a TTL of more than a minute, the remaining
- * time is recorded every minute, so it takes at most TTL + n · (1 min + D) + D.
+ * confirmation in progress and another one, and for a commit, which one batch of {@link DueLeases}
+ * shares. A lease ends TTL + D after its last renewal arrived. This only counts time during which a
+ * ready leader has a majority and is not paused. With n changes of leaders in between, it takes at
+ * most (n + 1) · (TTL + D), where D also includes reading the held leases at the start of a term.
+ * For a TTL of more than a minute, the remaining time is recorded every minute, so it takes at most
+ * TTL + n · (1 min + D) + D.
  *
  * <p><b>What a lease can't do.</b> Nobody can stop a holder from outside. A process may be paused
  * between checking its clock and acting, and the clocks of many processes stand still while their

@@ -25,14 +25,16 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** A Lessor in an environment in which nothing happens unless a test says so. */
-final class Bench implements LeaseEffects, LeaseNotes {
+final class Bench implements LeaseEffects, LeaseNotes, LeaseSource {
   static final long TERM = 7;
   static final long SCAN_MILLIS = TimeUnit.NANOSECONDS.toMillis(LeaseTimings.STANDARD.scanNanos());
 
@@ -41,6 +43,7 @@ final class Bench implements LeaseEffects, LeaseNotes {
   final Deque<Proposed> proposed = new ArrayDeque<>();
   final Deque<Consumer<Confirmation>> asked = new ArrayDeque<>();
   final List<String> notes = new ArrayList<>();
+  final Map<String, Long> boundFacts = new HashMap<>();
   long storedRevision = 100;
   long term = TERM;
   boolean leads = true;
@@ -48,8 +51,7 @@ final class Bench implements LeaseEffects, LeaseNotes {
   int loads;
   long loadMillis;
   private final Deque<Runnable> events = new ArrayDeque<>();
-  final Lessor lessor =
-      new Lessor(this, this::standing, ticker, this::load, LeaseTimings.STANDARD, this);
+  final Lessor lessor = new Lessor(this, this::standing, ticker, this, LeaseTimings.STANDARD, this);
 
   /** A proposed command, with the callback for its outcome. */
   record Proposed(Command command, Consumer<Proposal> outcome) {
@@ -75,7 +77,13 @@ final class Bench implements LeaseEffects, LeaseNotes {
     return new Leadership.Standing(role, term, Optional.empty(), leads && ready, 0, 0);
   }
 
-  private long load(Consumer<LeaseSource.Holding> visitor) {
+  @Override
+  public long boundFacts(String name) {
+    return boundFacts.getOrDefault(name, 0L);
+  }
+
+  @Override
+  public long load(Consumer<LeaseSource.Holding> visitor) {
     loads++;
     ticker.advanceMillis(loadMillis);
     List.copyOf(stored).forEach(visitor);

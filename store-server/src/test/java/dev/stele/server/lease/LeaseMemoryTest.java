@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -67,14 +68,22 @@ final class LeaseMemoryTest {
                   new Leadership.Standing(
                       Leadership.Role.LEADER, term.get(), Optional.empty(), true, 0, 0),
               () -> 0,
-              visitor -> {
-                for (long token = 1; token <= Limits.LEASES_MAX; token++) {
-                  String by = "c".repeat(200) + token % 1_000;
-                  visitor.accept(
-                      new LeaseSource.Holding(
-                          lease(token).name(), token, 10_000, OptionalLong.empty(), by));
+              new LeaseSource() {
+                @Override
+                public long boundFacts(String name) {
+                  return 0;
                 }
-                return Limits.LEASES_MAX;
+
+                @Override
+                public long load(Consumer<Holding> visitor) {
+                  for (long token = 1; token <= Limits.LEASES_MAX; token++) {
+                    String by = "c".repeat(200) + token % 1_000;
+                    visitor.accept(
+                        new LeaseSource.Holding(
+                            lease(token).name(), token, 10_000, OptionalLong.empty(), by));
+                  }
+                  return Limits.LEASES_MAX;
+                }
               },
               LeaseTimings.STANDARD,
               bench);

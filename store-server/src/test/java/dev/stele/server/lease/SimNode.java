@@ -22,7 +22,7 @@ import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /** A node with a Lessor, a mailbox and its own clock. */
-final class SimNode implements LeaseEffects, LeaseNotes {
+final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
   /** Leases of more than a second count as long, and get a checkpoint twice a second. */
   static final LeaseTimings TIMINGS =
       new LeaseTimings(
@@ -85,7 +85,7 @@ final class SimNode implements LeaseEffects, LeaseNotes {
             this,
             this::standing,
             this::interruptedTicks,
-            this::load,
+            this,
             mutant == Mutant.STALL_IS_NOT_GIVEN_BACK ? WITHOUT_STALLS : TIMINGS,
             this);
   }
@@ -167,7 +167,8 @@ final class SimNode implements LeaseEffects, LeaseNotes {
     return standing;
   }
 
-  private long load(Consumer<LeaseSource.Holding> visitor) {
+  @Override
+  public long load(Consumer<LeaseSource.Holding> visitor) {
     if (world.oneIn(4)) {
       // Reading the store takes time, and more entries are committed meanwhile.
       world.runUntil(world.nowNanos() + world.between(1, 90));
@@ -484,4 +485,9 @@ final class SimNode implements LeaseEffects, LeaseNotes {
 
   @Override
   public void endUnknown(LeaseRef lease, String message) {}
+
+  @Override
+  public long boundFacts(String name) {
+    return 0;
+  }
 }
