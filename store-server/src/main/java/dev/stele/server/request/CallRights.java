@@ -49,6 +49,20 @@ public final class CallRights {
   }
 
   /**
+   * The same for a get, which also returns a kind's policy to the kind's users: they need its type
+   * and limits. Transactions have no such exception, because their rules are replicated.
+   */
+  public void requireGet(Snapshot snapshot, Call call, Key key) {
+    boolean isOwnPolicy =
+        key.kind().equals(KindNames.KIND)
+            && snapshot.meta().hasPermissions()
+            && rights(snapshot, call.caller().principal()).usesKind(key.name());
+    if (!isOwnPolicy) {
+      requireRead(snapshot, call, key, "key");
+    }
+  }
+
+  /**
    * Requires that the caller may renew {@code lease}, and so may a relay that forwards the call.
    */
   public void requireRenewal(Snapshot snapshot, Call call, LeaseRef lease) {
@@ -136,7 +150,7 @@ public final class CallRights {
   }
 
   /** The rights of {@code caller}, provided that this node's permissions are not too stale. */
-  private Rights rights(Snapshot snapshot, Principal caller) {
+  public Rights rights(Snapshot snapshot, Principal caller) {
     Rights rights = snapshot.rights(caller);
     if (accesses.isTooStaleFor(rights)) {
       throw new RefusedException(Failure.of(Reason.NO_QUORUM, AccessGuard.STALE));

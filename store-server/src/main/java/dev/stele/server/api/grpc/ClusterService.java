@@ -54,6 +54,8 @@ import dev.stele.server.request.Failure;
 import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.LeaderCall.Repeat;
 import dev.stele.server.request.ProposalGate;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.WriteRouter;
@@ -106,7 +108,17 @@ public final class ClusterService {
     if (request.hasWriteKey()) {
       writeDenial(call, request.getWriteKey()).ifPresent(hello::setWriteDenial);
     }
-    return CallResult.now(hello.build());
+    if (!request.getRights()) {
+      return CallResult.now(hello.build());
+    }
+    ReadExecutor reads = requests.reads();
+    return reads.readPage(
+        call,
+        new ReadConsistency.Local(),
+        snapshot -> {
+          Rights rights = reads.rights().rights(snapshot, call.caller().principal());
+          return hello.setRights(RightsSummary.of(snapshot, rights)).build();
+        });
   }
 
   private Optional<String> writeDenial(Call call, ByteString key) {

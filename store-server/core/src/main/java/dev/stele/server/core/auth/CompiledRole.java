@@ -5,7 +5,7 @@ import dev.stele.server.core.auth.AuthRecord.Role;
 import java.util.List;
 
 /** A role compiled for fast permission checks. */
-record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
+record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write, List<Rule> rules) {
   /**
    * The built-in role {@code backup}. It may also read the permissions, which no rule can express.
    */
@@ -21,7 +21,8 @@ record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
   static final CompiledRole RELAY = of(new Role(List.of(new Rule(Access.READ, "/"))));
 
   static CompiledRole of(Role role) {
-    return new CompiledRole(Reach.of(role, Access.READ), Reach.of(role, Access.WRITE));
+    return new CompiledRole(
+        Reach.of(role, Access.READ), Reach.of(role, Access.WRITE), role.rules());
   }
 
   Reach reach(Access access) {

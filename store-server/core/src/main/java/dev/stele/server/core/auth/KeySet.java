@@ -60,6 +60,17 @@ final class KeySet {
     return low > 0 && key.compareTo(to[low - 1]) < 0 ? to[low - 1] : null;
   }
 
+  /** Whether a key of {@code range} is in the set. */
+  boolean overlaps(KeyRange range) {
+    Bytes end = range.to().orElse(END);
+    for (int i = 0; i < from.length && from[i].compareTo(end) < 0; i++) {
+      if (to[i].compareTo(range.from()) > 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   boolean isEmpty() {
     return from.length == 0;
   }

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What one caller may do, according to one version of the {@link Permissions}. */
@@ -147,6 +148,38 @@ public final class Rights {
     return namesTenants(access) && hasTenant(access, tenants.ownerOf(key))
         ? Verdict.ALLOWED
         : unlessAllowed();
+  }
+
+  /** Whether a rule lets the caller read or write some key of {@code kind}. */
+  public boolean usesKind(String kind) {
+    KeyRange keys = KeyRange.prefix(Bytes.utf8(kind + "/"));
+    boolean hasOwners = Tenants.ownNamesIn(kind) || kind.equals(KindNames.ETCD);
+    return roles.stream()
+        .flatMap(role -> Stream.of(role.read(), role.write()))
+        .anyMatch(
+            reach ->
+                reach.keys().overlaps(keys)
+                    || (hasOwners
+                        && reach.tenants().stream()
+                            .anyMatch(name -> tenants.byName().get(name).isPresent())));
+  }
+
+  /** The rules of the caller's roles, as they are stored. */
+  public Stream<String> rules() {
+    return allRules().map(rule -> rule.access().verb() + rule.target());
+  }
+
+  /** The keys of each rule that reads, except for the rules that name tenants. */
+  public Stream<KeyRange> readRanges() {
+    return allRules()
+        .filter(rule -> rule.access() == Access.READ)
+        .filter(rule -> !rule.isCluster() && !rule.isWatcher() && !rule.isTenant())
+        .flatMap(rule -> rule.keys().stream());
+  }
+
+  private Stream<Rule> allRules() {
+    return Stream.concat(backup ? Stream.of(BACKUP) : Stream.empty(), roles.stream())
+        .flatMap(role -> role.rules().stream());
   }
 
   /** All tenants, whatever the caller may do with them. */

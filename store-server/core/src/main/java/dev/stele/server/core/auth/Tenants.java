@@ -162,13 +162,18 @@ public final class Tenants {
           : new Root(byPrefix.get(prefix).orElseThrow(), prefix.substring(0, prefix.length() - 1));
     }
     int start = text.startsWith(MEMBER_LEASES) ? MEMBER_LEASES.length() : text.indexOf('/') + 1;
-    if (start == 0 || SHARED_KINDS.contains(key.kind())) {
+    if (start == 0 || !ownNamesIn(key.kind())) {
       return null;
     }
     int slash = text.indexOf('/', start);
     String root = slash < 0 ? text : text.substring(0, slash);
     String name = root.substring(start);
     return byName.get(name).isPresent() ? new Root(name, root) : null;
+  }
+
+  /** Whether the first segment of a name in {@code kind} is its tenant. */
+  static boolean ownNamesIn(String kind) {
+    return !SHARED_KINDS.contains(kind);
   }
 
   private static KeyRange below(String root) {
