@@ -2,11 +2,13 @@
 package dev.stele.client;
 
 import dev.stele.client.error.AlreadyExistsException;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.KindPolicy.LeaseLoss;
+import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 
 /** Creates a kind unless it exists; see {@link Facts#declare}. */
@@ -35,7 +37,24 @@ final class KindDeclaration {
             failure ->
                 ApplicationCode.unwrap(failure) instanceof AlreadyExistsException
                     ? start(facts, kind, declared)
-                    : ClientFuture.failed(failure));
+                    : ClientFuture.failed(withAdvice(kind, declared, failure)));
+  }
+
+  private static Throwable withAdvice(String kind, KindPolicy declared, Throwable failure) {
+    if (!(ApplicationCode.unwrap(failure) instanceof ForbiddenException refusal)) {
+      return failure;
+    }
+    String type = declared.bodyType().name().toLowerCase(Locale.ROOT);
+    return new ForbiddenException(
+        refusal.reason(),
+        refusal.getMessage()
+            + "; the kind does not exist, so ask an admin to run `stele kind set "
+            + kind
+            + " --type "
+            + type
+            + "`",
+        refusal.field().orElse(null),
+        refusal);
   }
 
   private static KindPolicy checked(String kind, KindPolicy declared, KindPolicy stored) {

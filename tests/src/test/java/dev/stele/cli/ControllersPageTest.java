@@ -2,6 +2,7 @@
 package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Calls;
@@ -10,11 +11,14 @@ import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.LocalCluster;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -51,6 +55,63 @@ final class ControllersPageTest {
       for (String lines : blocks.subList(1, blocks.size())) {
         code.run(lines, store);
       }
+    }
+  }
+
+  @Test
+  void theRoleOfTheTenantsPageRunsEveryExample() throws Exception {
+    PageCode code = new PageCode(directory);
+    List<String> blocks =
+        PageCode.blocks(PageCode.page("docs/guides/controllers.md")).stream()
+            .map(block -> block.replace("controller(\"", "controller(\"acme/"))
+            .map(block -> block.replaceAll("\"(\\w+/)\"", "\"acme/$1\""))
+            .toList();
+    Map<String, Long> machines = new ConcurrentHashMap<>();
+    try (TenantCluster cluster = new TenantCluster();
+        StoreClient store = cluster.connect("acme-deployer");
+        URLClassLoader loader = code.compile("WebController", blocks.get(0));
+        Controller unused = start(loader, store, machines)) {
+      for (String lines : blocks.subList(1, blocks.size())) {
+        code.run(lines, store);
+      }
+      store.facts().put(Keys.desired("acme/prod/web"), DesiredState.replicas(3)).join();
+      store.facts().put(Keys.desired("acme/rented/a"), DesiredState.replicas(1)).join();
+      for (String key :
+          List.of(
+              "running/acme/prod/web",
+              "lease/controllers/acme/sites/shards/31",
+              "control/effects/acme/machines/acme/rented/a/rent")) {
+        await(key)
+            .atMost(Duration.ofSeconds(60))
+            .until(() -> store.facts().get(Keys.raw(key)).join().fact().isPresent());
+      }
+      assertThatThrownBy(() -> store.facts().declare(Kinds.json("new"), KindPolicy.json()).join())
+          .hasMessageContaining("ask an admin to run `stele kind set new --type json`");
+      onlyTheUsersOfAKindGetItsPolicy(cluster);
+    }
+  }
+
+  private static void onlyTheUsersOfAKindGetItsPolicy(TenantCluster cluster) throws Exception {
+    Map<String, Boolean> rules =
+        Map.of(
+            "read running/a", true,
+            "write running/a/", true,
+            "read tenant:acme", true,
+            "read tenant:missing", false,
+            "read running-b/", false,
+            "read running0/", false,
+            "read cluster", false);
+    cluster.permit("grant/bob", "name *\nrole bob");
+    try (StoreClient bob = cluster.connect("bob")) {
+      rules.forEach(
+          (rule, allowed) -> {
+            cluster.permit("role/bob", rule);
+            assertThat(bob.facts().get(Keys.kind("running")).handle((it, e) -> it != null).join())
+                .as(rule)
+                .isEqualTo(allowed);
+            assertThatThrownBy(() -> bob.facts().get(Keys.kind("control")).join())
+                .hasMessageContaining("may not read kind/control");
+          });
     }
   }
 

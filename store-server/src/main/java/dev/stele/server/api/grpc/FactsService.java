@@ -207,7 +207,7 @@ public final class FactsService {
     ReadParser.Get get = ReadParser.get(request);
     ReadExecutor.SnapshotRead<GetResponse> read =
         snapshot -> {
-          reads.rights().requireRead(snapshot, call, get.key(), "key");
+          reads.rights().requireGet(snapshot, call, get.key());
           return get(snapshot, get);
         };
     // A historical read walks back change by change, which may be slow.
