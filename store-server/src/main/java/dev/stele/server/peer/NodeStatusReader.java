@@ -57,6 +57,11 @@ public final class NodeStatusReader implements PeerStateHashes {
 
   /** The status of {@code node}; never completes exceptionally. */
   public CompletableFuture<PeerAnswer<NodeResponse>> read(NodeAddress node) {
+    return read(node, context.ticker().nanos());
+  }
+
+  /** The same for a caller that has time for a slow node. */
+  public CompletableFuture<PeerAnswer<NodeResponse>> read(NodeAddress node, long deadlineNanos) {
     if (node.id().equals(context.selfId())) {
       return readOwn()
           .thenApply(
@@ -67,18 +72,23 @@ public final class NodeStatusReader implements PeerStateHashes {
     }
     NodeRequest request =
         NodeRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
-    return peers.ask(node, (stub, observer) -> stub.node(request, observer));
+    return peers.askBefore(node, deadlineNanos, (stub, observer) -> stub.node(request, observer));
   }
 
   /** The status of each listed relay; never completes exceptionally. */
   public CompletableFuture<List<NodeStatus>> relays() {
+    return relays(context.ticker().nanos());
+  }
+
+  /** The same for a caller that has time for a slow relay. */
+  public CompletableFuture<List<NodeStatus>> relays(long deadlineNanos) {
     long committed = context.leadership().standing().commitIndex();
     List<CompletableFuture<NodeStatus>> asked =
         new RelayRoster(context)
             .list().stream()
                 .map(
                     relay ->
-                        read(relay)
+                        read(relay, deadlineNanos)
                             .thenApply(
                                 answer ->
                                     status(relay, answer, committed).toBuilder()
@@ -232,8 +242,8 @@ public final class NodeStatusReader implements PeerStateHashes {
           node.id().equals(context.selfId())
               ? ownHash(index, deadlineNanos)
               : peers
-                  .<StateHashResponse>ask(
-                      node, (stub, observer) -> stub.stateHash(request, observer))
+                  .<StateHashResponse>askBefore(
+                      node, deadlineNanos, (stub, observer) -> stub.stateHash(request, observer))
                   .thenApply(answer -> hash(node.id(), answer)));
     }
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))

@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.concurrent.Callable;
 
 /**
- * A node gives its peers a second to report their status or hash. On a busy machine a healthy peer
- * can miss that, above all on a new connection.
+ * A node gives its peers only seconds to report their status or hash. On a busy machine a healthy
+ * peer can miss that, above all on a new connection.
  */
 public final class PeerAnswers {
   private PeerAnswers() {}

@@ -172,10 +172,10 @@ public final class ClusterService {
     // The list may change while the nodes answer.
     List<NodeAddress> nodes = context.nodes();
     List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
-        nodes.stream().map(statuses::read).toList();
+        nodes.stream().map(node -> statuses.read(node, call.deadlineNanos())).toList();
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
         .<List<NodeStatus>, CallResult<StatusResponse>>thenCombine(
-            statuses.relays(),
+            statuses.relays(call.deadlineNanos()),
             (all, relays) ->
                 new CallResult.Given<>(
                     response(nodes, asked.stream().map(CompletableFuture::join).toList())
@@ -293,7 +293,7 @@ public final class ClusterService {
     return writes.write(
         call,
         new RaiseFeatureLevel(to),
-        Optional.of(asking -> permitLevel(to)),
+        Optional.of(asking -> permitLevel(to, asking.deadlineNanos())),
         ResponseMessages.answer(
             RaiseFeatureLevel.Raised.class,
             (raised, duplicate) ->
@@ -303,17 +303,19 @@ public final class ClusterService {
                     .build()));
   }
 
-  private CompletableFuture<ProposalGate.Permit> permitLevel(int to) {
+  private CompletableFuture<ProposalGate.Permit> permitLevel(int to, long deadlineNanos) {
     if (to != context.store().meta().featureLevel() + 1) {
       // The core rejects it, or finds that the level is already reached.
       return CompletableFuture.completedFuture(new ProposalGate.Granted(() -> {}));
     }
     List<CompletableFuture<Optional<String>>> asked = new ArrayList<>();
     for (NodeAddress node : context.nodes()) {
-      asked.add(statuses.read(node).thenApply(answer -> objection(node, answer, to)));
+      asked.add(
+          statuses.read(node, deadlineNanos).thenApply(answer -> objection(node, answer, to)));
     }
     for (NodeAddress relay : new RelayRoster(context).list()) {
-      asked.add(statuses.read(relay).thenApply(answer -> objection(relay, answer, to)));
+      asked.add(
+          statuses.read(relay, deadlineNanos).thenApply(answer -> objection(relay, answer, to)));
     }
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
         .thenApply(all -> permitLevel(to, asked));

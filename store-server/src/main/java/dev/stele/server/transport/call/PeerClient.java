@@ -77,6 +77,9 @@ public final class PeerClient implements AutoCloseable {
   /** The timeout of {@link #ask}. */
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
 
+  /** A peer that hangs delays the answers about all others for this long. */
+  private static final Duration ASK_TIMEOUT_MAX = Duration.ofSeconds(4);
+
   /** gRPC says why a waiting call had no connection only as text, amid a stack trace. */
   private static final Pattern CONNECT_FAILURE =
       Pattern.compile("Last Pick Failure=.*?description=(.*?), cause=(?:\\S+: (.*))?");
@@ -377,20 +380,43 @@ public final class PeerClient implements AutoCloseable {
     return ask(node, ASK_TIMEOUT, query);
   }
 
+  /**
+   * Queries {@code node} for a caller with a deadline. A slow node gets half of the caller's time,
+   * up to {@link #ASK_TIMEOUT_MAX}. One that accepts no connection gets only the short timeout.
+   *
+   * @param query may run twice
+   */
+  public <R> CompletableFuture<PeerAnswer<R>> askBefore(
+      NodeAddress node,
+      long deadlineNanos,
+      BiConsumer<PeerGrpc.PeerStub, StreamObserver<R>> query) {
+    long nanos = Math.min((deadlineNanos - ticker.nanos()) / 2, ASK_TIMEOUT_MAX.toNanos());
+    return nanos > ASK_TIMEOUT.toNanos()
+        ? ask(node, Duration.ofNanos(nanos), false, query)
+        : ask(node, query);
+  }
+
   /** Queries a node once, with a custom timeout. */
   public <R> CompletableFuture<PeerAnswer<R>> ask(
       NodeAddress node, Duration timeout, BiConsumer<PeerGrpc.PeerStub, StreamObserver<R>> query) {
+    return ask(node, timeout, true, query);
+  }
+
+  private <R> CompletableFuture<PeerAnswer<R>> ask(
+      NodeAddress node,
+      Duration timeout,
+      boolean waitsForConnection,
+      BiConsumer<PeerGrpc.PeerStub, StreamObserver<R>> query) {
     CompletableFuture<PeerAnswer<R>> answer = new CompletableFuture<>();
     // Without this, a node that just restarted would seem dead while its channel backs off.
     reconnect(node);
     PeerGrpc.PeerStub stub =
         PeerGrpc.newStub(connection(node, Lane.SMALL).channel())
-            .withWaitForReady()
             .withInterceptors(
                 MetadataUtils.newAttachHeadersInterceptor(Credentials.of(identity, node.id())))
             .withDeadlineAfter(timeout.toMillis(), TimeUnit.MILLISECONDS);
     query.accept(
-        stub,
+        waitsForConnection ? stub.withWaitForReady() : stub,
         new StreamObserver<>() {
           @Override
           public void onNext(R response) {
@@ -399,7 +425,12 @@ public final class PeerClient implements AutoCloseable {
 
           @Override
           public void onError(Throwable thrown) {
-            answer.complete(PeerAnswer.none(why(Status.fromThrowable(thrown), timeout)));
+            Status status = Status.fromThrowable(thrown);
+            if (!waitsForConnection && status.getCode() == Status.Code.UNAVAILABLE) {
+              CompletableFuture<Void> unused = ask(node, query).thenAccept(answer::complete);
+            } else {
+              answer.complete(PeerAnswer.none(why(status, timeout)));
+            }
           }
 
           @Override

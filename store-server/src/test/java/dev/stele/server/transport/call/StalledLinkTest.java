@@ -91,6 +91,30 @@ final class StalledLinkTest {
     }
   }
 
+  @Test
+  void aCallersTimeGoesToASlowPeerButNotToADeadOne() throws Exception {
+    try (ServerSocket slow = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        Socket dead = new Socket();
+        EventLoops loops = new EventLoops("stele-api", 1);
+        PeerClient peers =
+            new PeerClient(loops, Ticker.SYSTEM, new PeerIdentity("n2", "secret"), NodeTls.OFF)) {
+      dead.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+
+      assertThat(whyNoAnswer(peers, slow.getLocalPort())).contains("within 4000 ms");
+      assertThat(whyNoAnswer(peers, dead.getLocalPort())).contains("within 1000 ms");
+    }
+  }
+
+  private static String whyNoAnswer(PeerClient peers, int port) {
+    return peers
+        .<ConfirmTermResponse>askBefore(
+            new NodeAddress("n1", "127.0.0.1:" + port, "h:1"),
+            Ticker.SYSTEM.nanos() + Duration.ofMinutes(1).toNanos(),
+            (stub, observer) -> stub.confirmTerm(ConfirmTermRequest.getDefaultInstance(), observer))
+        .join()
+        .whyNot();
+  }
+
   /** A call whose time is over before it reaches the connection is not sent. */
   private static Forwarded<PutResponse> small(PeerClient peers, NodeAddress leader, int seconds)
       throws Exception {
