@@ -8,6 +8,7 @@ import dev.stele.server.common.DurableFiles;
 import dev.stele.server.common.LockFile;
 import dev.stele.server.common.Marker;
 import dev.stele.server.lifecycle.Belonging;
+import dev.stele.server.lifecycle.Damage;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -139,7 +140,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** Moves the data into a subdirectory. Call {@link #load} afterwards. */
-  void setAside(String cause) throws IOException {
+  void setAside(Damage cause) throws IOException {
     marker = null;
     SetAside.run(root, cause);
   }

@@ -8,6 +8,7 @@ import dev.stele.server.consensus.entry.NewerEntryException;
 import dev.stele.server.consensus.entry.UnsupportedLevelException;
 import dev.stele.server.consensus.ratis.StoppedLog;
 import dev.stele.server.lifecycle.Belonging;
+import dev.stele.server.lifecycle.Damage;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.restore.StoreExport;
@@ -152,7 +153,10 @@ public final class DataRecovery {
     for (Marker alarm : List.of(Marker.CORRUPT, Marker.DISPUTED)) {
       alarm
           .line(directory)
-          .ifPresent(why -> warnings.add("the node has the alarm " + alarm + ": " + why));
+          .ifPresent(
+              why ->
+                  warnings.add(
+                      "the node has the alarm " + alarm + ": " + Damage.read(why).cause()));
     }
     long term = marker.belonging() == Belonging.RELAY ? 0 : store.applied().term();
     try (StateStore.Snapshot state = store.snapshot()) {

@@ -351,7 +351,7 @@ final class LifecycleDriver implements Lifecycle {
     } else if (effect instanceof Effect.Open) {
       openComponents();
     } else if (effect instanceof Effect.Close close) {
-      knownNodes = node.last().consensus().roster().nodes();
+      knownNodes = nodesOf(node.last().consensus());
       peers.close();
       node.close(close.transfersLeadership());
     } else if (effect instanceof Effect.AdmitClients) {
@@ -359,14 +359,14 @@ final class LifecycleDriver implements Lifecycle {
     } else if (effect instanceof Effect.AskConsent ask) {
       askConsent(ask.reason());
     } else if (effect instanceof Effect.SetAside setAside) {
-      directory.setAside(setAside.cause());
+      directory.setAside(setAside.damage());
       unsaved = null;
       LOG.atWarn()
           .addKeyValue("node", config.node().id())
           .log(
               "set the data in {} aside, in order to rejoin: {}",
               directory.notes(),
-              setAside.cause());
+              setAside.damage().cause());
     } else if (node.isOpen() && node.last().consensus() instanceof ConsensusNode consensus) {
       repeat((Effect.Repeated) effect, consensus);
     }
@@ -432,7 +432,7 @@ final class LifecycleDriver implements Lifecycle {
       report(
           new Event.OpenFailed(
               StartFailure.isDamage(e)
-                  ? Optional.of(new Damage(String.valueOf(e.getMessage())))
+                  ? Optional.of(Damage.corrupt(String.valueOf(e.getMessage())))
                   : Optional.empty()));
     }
   }
@@ -445,7 +445,7 @@ final class LifecycleDriver implements Lifecycle {
           && StartFailure.isDamage(cause)
           && state().damage().isEmpty()
           && !directory.isExchanged()) {
-        Marker.CORRUPT.write(directory.notes(), what + ": " + cause + "\n");
+        Marker.CORRUPT.write(directory.notes(), Damage.corrupt(what + ": " + cause).saved());
       }
     } catch (IOException e) {
       cause.addSuppressed(e);
@@ -455,13 +455,13 @@ final class LifecycleDriver implements Lifecycle {
   }
 
   private Optional<Damage> savedDamage() throws IOException {
-    return Marker.CORRUPT.line(directory.notes()).map(Damage::new);
+    return Marker.CORRUPT.read(directory.notes()).map(Damage::read);
   }
 
   /** A failure must not end the node, which would restart without knowing of the damage. */
   private void saveDamage(Damage damage) {
     try {
-      Marker.CORRUPT.write(directory.notes(), damage.cause() + "\n");
+      Marker.CORRUPT.write(directory.notes(), damage.saved());
       Marker.DISPUTED.delete(directory.notes());
       unsaved = null;
     } catch (IOException e) {
@@ -480,8 +480,15 @@ final class LifecycleDriver implements Lifecycle {
       report(peers.consent(reason, knownNodes, null));
     } else if (reason.requested() || isDue(Effect.AskConsent.class, ASK_CONSENT_EVERY)) {
       Replication open = node.last().consensus();
-      report(peers.consent(reason, open.roster().nodes(), open));
+      report(peers.consent(reason, nodesOf(open), open));
     }
+  }
+
+  /** A node without data has no configuration of its cluster. */
+  private List<NodeAddress> nodesOf(Replication open) {
+    return open.membership().members().index() < 0
+        ? config.cluster().nodes()
+        : open.roster().nodes();
   }
 
   private void refuse(SetAsideReason reason, String objection) throws IOException {
@@ -493,6 +500,9 @@ final class LifecycleDriver implements Lifecycle {
     lastObjection = objection;
     if (reason.requested()) {
       request.refuse(objection);
+    } else if (failure != null && !keepsData() && knownNodes.size() > 1) {
+      // A later start repairs the node, once the others have a quorum.
+      failure = new StartException(String.valueOf(failure.getMessage()), failure);
     }
   }
 

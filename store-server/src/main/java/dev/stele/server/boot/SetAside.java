@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -58,9 +59,13 @@ public final class SetAside {
     List<KeptData> kept = new ArrayList<>();
     for (Path directory : list(root)) {
       try {
-        String cause =
-            Marker.CAUSE.read(directory).orElse("") + Marker.CORRUPT.read(directory).orElse("");
-        kept.add(new KeptData(directory.toString(), new Damage(cause)));
+        kept.add(
+            Stream.of(Marker.CAUSE.read(directory), Marker.CORRUPT.read(directory))
+                .flatMap(Optional::stream)
+                .map(Damage::read)
+                .max(Comparator.comparing(Damage::kind))
+                .map(damage -> new KeptData(directory.toString(), damage))
+                .orElse(KeptData.withUnknownCause(directory.toString())));
       } catch (IOException unreadable) {
         kept.add(KeptData.withUnknownCause(directory.toString()));
       }
@@ -85,9 +90,9 @@ public final class SetAside {
   }
 
   /** The caller holds the directory's lock. */
-  static void run(Path root, String cause) throws IOException {
+  static void run(Path root, Damage cause) throws IOException {
     Path target = Files.createDirectories(root.resolve(UNFINISHED));
-    Marker.CAUSE.write(target, cause + "\n");
+    Marker.CAUSE.write(target, cause.saved());
     DurableFiles.REAL.sync(root);
     resume(root);
   }

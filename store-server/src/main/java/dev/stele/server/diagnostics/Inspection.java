@@ -4,6 +4,7 @@ package dev.stele.server.diagnostics;
 import dev.stele.proto.v1.InspectResponse;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.proto.v1.Reading;
+import dev.stele.server.lifecycle.Damage;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -20,6 +21,18 @@ public record Inspection(InspectResponse response, long askedMillis, long answer
 
   public NodeStatus status() {
     return response.getStatus();
+  }
+
+  /** The cause of this node's alarm CORRUPT, which has the text {@code detail}. */
+  Damage damage(String detail) {
+    String code = response.getDamageCode();
+    return code.isEmpty() ? Damage.read(detail) : new Damage(Damage.Kind.of(code), detail);
+  }
+
+  /** Such a node responds, but has no vote until a leader repairs it. */
+  boolean hasLostItsData() {
+    return status().getApplied() == 0
+        && status().getAlarmsList().stream().anyMatch(alarm -> alarm.getName().equals("REJOINING"));
   }
 
   /** A reading without a label; 0 if the node has none. */

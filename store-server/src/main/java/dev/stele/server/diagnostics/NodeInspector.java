@@ -108,6 +108,7 @@ final class NodeInspector {
             .addAllUnreachable(unreachable)
             .addAllRelays(relays)
             .setFeatureLevel(context.store().meta().featureLevel());
+    context.lifecycle().state().damage().ifPresent(it -> response.setDamageCode(it.kind().code()));
     List<NodeAddress> learners = context.membership().members().learners();
     for (NodeAddress node : context.nodes()) {
       response

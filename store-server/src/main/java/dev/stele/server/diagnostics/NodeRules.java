@@ -2,7 +2,6 @@
 package dev.stele.server.diagnostics;
 
 import dev.stele.proto.v1.NodeAlarm;
-import dev.stele.server.lifecycle.Damage;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -54,7 +53,7 @@ final class NodeRules {
   private static void alarms(Inspection node, Observations found) {
     for (NodeAlarm alarm : node.status().getAlarmsList()) {
       switch (alarm.getName()) {
-        case "CORRUPT" -> found.damage(node, new Damage(alarm.getDetail()));
+        case "CORRUPT" -> found.damage(node, node.damage(alarm.getDetail()));
         case "DISPUTED",
             "DISK_LOW",
             "ETCD_QUOTA",

@@ -21,6 +21,7 @@ final class Observations {
   private final Map<Problem, List<String>> evidence = new EnumMap<>(Problem.class);
   private final Map<Problem, Set<String>> affected = new EnumMap<>(Problem.class);
 
+  private final Map<Problem, Finding> advice = new EnumMap<>(Problem.class);
   private Damage.Kind worstDamage = Damage.Kind.CORRUPT;
   private final Set<Problem> atLimit = EnumSet.noneOf(Problem.class);
 
@@ -43,12 +44,25 @@ final class Observations {
     worstDamage = Collections.max(List.of(worstDamage, damage.kind()));
   }
 
+  /** Replaces the general texts of a problem whose cause is known. */
+  void advise(Problem problem, String summary, String nextStep, String runbook) {
+    advice.put(
+        problem,
+        Finding.newBuilder()
+            .setSummary(summary)
+            .setNextStep(nextStep)
+            .setRunbook("docs/operations/" + runbook)
+            .build());
+  }
+
   private Finding withAdvice(Problem problem, Finding finding) {
     if (problem != Problem.CORRUPT) {
-      return finding;
+      return finding.toBuilder()
+          .mergeFrom(advice.getOrDefault(problem, Finding.getDefaultInstance()))
+          .build();
     }
     Finding.Builder advised = finding.toBuilder().setNextStep(worstDamage.nextStep());
-    return worstDamage.mayBeOnlyCopy()
+    return worstDamage.mayBeOnlyCopy() && worstDamage != Damage.Kind.UNKNOWN
         ? advised
             .setSummary(
                 "The data is of another history than the cluster's on "

@@ -36,7 +36,7 @@ final class CorruptionAlarm {
 
   /** The state or the files of this node are wrong. */
   void corrupt(String why) {
-    lifecycle.report(new Event.DamageFound(new Damage(why)));
+    lifecycle.report(new Event.DamageFound(Damage.corrupt(why)));
     // The file stays until the lifecycle has saved CORRUPT, or a crash would leave neither.
     alarms.clear(Alarm.DISPUTED);
   }

@@ -102,14 +102,14 @@ final class LifecycleDriverTest {
   void aCorruptNodeStaysCorruptAfterAReopen() {
     awaitServing();
 
-    driver.report(new Event.DamageFound(new Damage("a bad block")));
+    driver.report(new Event.DamageFound(Damage.corrupt("a bad block")));
 
     assertThat(node.last().storage().alarms().raised()).containsEntry(Alarm.CORRUPT, "a bad block");
 
     reopen();
     assertThat(node.last().storage().alarms().raised()).containsEntry(Alarm.CORRUPT, "a bad block");
     driver.end(NodeComponents::kill);
-    assertThat(data.resolve("CORRUPT")).hasContent("a bad block");
+    assertThat(data.resolve("CORRUPT")).hasContent("a bad block\ncode: corrupt");
   }
 
   @Test
@@ -118,7 +118,7 @@ final class LifecycleDriverTest {
     Path disputed = Files.writeString(data.resolve("DISPUTED"), "the states differ");
     Path blocked = Files.createDirectory(data.resolve("CORRUPT.tmp"));
 
-    driver.report(new Event.DamageFound(new Damage("a bad block")));
+    driver.report(new Event.DamageFound(Damage.corrupt("a bad block")));
     reopen();
 
     assertThat(driver.obstacle()).contains("a bad block");

@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.common.base.Throwables;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.common.DurableFiles;
 import dev.stele.server.common.RejoinRequest;
 import dev.stele.server.common.RejoinRequest.State;
 import dev.stele.server.integrity.DifferingStore;
@@ -145,6 +146,32 @@ final class DifferingNodesTest {
     awaitAlarm(odd, "CORRUPT", MAX_WAIT);
     await().atMost(MAX_WAIT).until(() -> ready(leader).equals("200 ok"));
     clients.get(away).put("config/b", "x");
+  }
+
+  @Test
+  void aNodeWithoutDataEndsADisputeOnlyOnRequest() throws Exception {
+    int leader = cluster.awaitLeader(MAX_WAIT);
+    int odd = (leader + 1) % 3;
+    int lost = 3 - leader - odd;
+    Path data = cluster.directory().resolve("n" + lost);
+    cluster.kill(lost);
+    DurableFiles.REAL.delete(data);
+    kept.set(odd, "wrong");
+    clients.get(leader).put("config/odd/a", "right");
+    awaitAlarm(leader, "DISPUTED", MAX_WAIT);
+    cluster.restart(lost);
+    await()
+        .atMost(MAX_WAIT)
+        .until(
+            () -> cluster.node(lost).whyNotReady().orElse("").matches(".*REJOINING.*DISPUTED.*"));
+    assertRefused(() -> clients.get(leader).put("config/b", "x"));
+
+    new RejoinRequest(data).make();
+
+    assertThat(cluster.node(lost).awaitReady(MAX_WAIT.multipliedBy(2))).isTrue();
+    awaitAlarm(odd, "CORRUPT", MAX_WAIT);
+    await().atMost(MAX_WAIT).until(() -> ready(leader).equals("200 ok"));
+    clients.get(leader).put("config/b", "x");
   }
 
   @Test

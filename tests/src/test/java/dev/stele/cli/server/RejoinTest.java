@@ -267,7 +267,7 @@ final class RejoinTest {
       cluster.stop(node);
     }
     for (int node : List.of(1, 2)) {
-      Files.writeString(data(node).resolve("CORRUPT"), "a bad block");
+      Files.writeString(data(node).resolve("CORRUPT"), "a bad block\ncode: corrupt\n");
     }
     for (int node : List.of(1, 2, 0)) {
       cluster.restart(node);

@@ -1,37 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lifecycle;
 
+import java.util.Locale;
+import java.util.stream.Stream;
+
 /**
- * Why a node must not serve its data. Only the text is saved, so a phrase in it determines the
- * kind, also for the files and alarms of earlier releases.
+ * Why a node must not serve its data.
+ *
+ * @param cause for the operator. After a rollback it must still have a phrase of {@link
+ *     ReleasedPhrases}, unless the kind is {@link Kind#CORRUPT}
  */
-public record Damage(String cause) {
-  /** In the order of increasing caution. */
+public record Damage(Kind kind, String cause) {
+  private static final String CODE = "\ncode: ";
+  private static final String KEEP =
+      "Keep the data directory, which may have the only copy of acknowledged writes. Save them with 'stele snapshot recover'.";
+
+  /** In the order of increasing caution. The names are saved, and never change. */
   public enum Kind {
     /** The state or its files are wrong. The node's votes and its log still count. */
-    CORRUPT("", "Keep the data directory, and replace the node with 'stele cluster replace'."),
-
+    CORRUPT("Keep the data directory, and replace the node with 'stele cluster replace'."),
     /** The node has rejoined with another data directory since. */
     OBSOLETE(
-        "this data is obsolete",
         "Check that the right volume is mounted, or run 'stele cluster rejoin' on the directory."),
-
     /** The node has a cluster of its own, beside another one that lists it. */
     SECOND_CLUSTER(
-        "this node has formed a new cluster",
         "Keep the data directories of both clusters, and choose the cluster that continues."),
-
     /** The node has committed entries that its leader lacks. */
-    AHEAD(
-        "this node has committed entry",
-        "Keep the data directory, which may have the only copy of acknowledged writes. Save them with 'stele snapshot recover'.");
+    AHEAD(KEEP),
+    /** The record is unreadable, or from a newer release. */
+    UNKNOWN(KEEP);
 
-    private final String phrase;
     private final String nextStep;
 
-    Kind(String phrase, String nextStep) {
-      this.phrase = phrase;
+    Kind(String nextStep) {
       this.nextStep = nextStep;
+    }
+
+    public String code() {
+      return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    public static Kind of(String code) {
+      return Stream.of(values()).filter(it -> it.code().equals(code)).findAny().orElse(UNKNOWN);
     }
 
     /** The doctor's advice. */
@@ -41,7 +51,7 @@ public record Damage(String cause) {
 
     /** Whether the data may have acknowledged writes that no other node has. */
     public boolean mayBeOnlyCopy() {
-      return this == SECOND_CLUSTER || this == AHEAD;
+      return this != CORRUPT && this != OBSOLETE;
     }
   }
 
@@ -54,14 +64,14 @@ public record Damage(String cause) {
 
   static final Damage OBSOLETE =
       new Damage(
-          Kind.OBSOLETE.phrase
-              + ": the node has rejoined with another data directory since. Check that the right"
+          Kind.OBSOLETE,
+          "this data is obsolete: the node has rejoined with another data directory since. Check that the right"
               + " volume is mounted, or run `stele cluster rejoin` on this directory");
 
   static Damage secondCluster(String caller) {
     return new Damage(
-        Kind.SECOND_CLUSTER.phrase
-            + ", but an older one lists it as a member, as "
+        Kind.SECOND_CLUSTER,
+        "this node has formed a new cluster, but an older one lists it as a member, as "
             + caller
             + " reports. "
             + CHOICE);
@@ -70,9 +80,10 @@ public record Damage(String cause) {
   /** This node is its cluster's only member, and cannot tell which of the two is older. */
   public static Damage claimed(String leader) {
     return new Damage(
+        Kind.SECOND_CLUSTER,
         leader
             + " leads another cluster that lists this node as a member. Either "
-            + Kind.SECOND_CLUSTER.phrase
+            + "this node has formed a new cluster"
             + " by itself, or the others have formed one without it: their cluster.nodes differed"
             + " at the first start or restore. "
             + CHOICE);
@@ -84,8 +95,8 @@ public record Damage(String cause) {
    */
   public static Damage ahead(String own, String conflict) {
     return new Damage(
-        Kind.AHEAD.phrase
-            + " "
+        Kind.AHEAD,
+        "this node has committed entry "
             + own
             + ", but "
             + conflict
@@ -94,11 +105,21 @@ public record Damage(String cause) {
             + " (docs/operations/disaster-recovery.md)");
   }
 
-  public Kind kind() {
-    Kind found = Kind.CORRUPT;
-    for (Kind kind : Kind.values()) {
-      found = cause.contains(kind.phrase) ? kind : found;
-    }
-    return found;
+  public static Damage corrupt(String cause) {
+    return new Damage(Kind.CORRUPT, cause);
+  }
+
+  /** The content of a file that records this. Earlier releases take all of it for the cause. */
+  public String saved() {
+    return cause + CODE + kind.code() + "\n";
+  }
+
+  /** Reads {@link #saved}, or the text alone, as releases up to 1.0.0 saved it. */
+  public static Damage read(String saved) {
+    int code = saved.lastIndexOf(CODE);
+    return code < 0
+        ? new Damage(ReleasedPhrases.kind(saved), saved.strip())
+        : new Damage(
+            Kind.of(saved.substring(code + CODE.length()).strip()), saved.substring(0, code));
   }
 }

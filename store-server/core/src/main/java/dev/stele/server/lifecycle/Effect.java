@@ -54,7 +54,7 @@ public sealed interface Effect {
   record Refuse(SetAsideReason reason, String objection) implements Effect {}
 
   /** Move the data into a subdirectory, which stays until an operator deletes it. */
-  record SetAside(String cause) implements Effect {}
+  record SetAside(Damage damage) implements Effect {}
 
   /** End the node. */
   record Exit(Cause cause) implements Effect {

@@ -15,7 +15,7 @@ public record KeptData(String directory, Damage damage) {
 
   /** Assumes the worst: that the data is the only copy. */
   public static KeptData withUnknownCause(String directory) {
-    return new KeptData(directory, Damage.ahead("unknown", "its cause is unreadable"));
+    return new KeptData(directory, new Damage(Damage.Kind.UNKNOWN, "its cause is unreadable"));
   }
 
   /** The text of the alarm SET_ASIDE; empty if there is no such data. */

@@ -239,7 +239,7 @@ public record NodeLifecycle(LifecycleSettings settings) {
       effects.add(new Effect.Renounce());
     }
     next.damage()
-        .or(() -> sample.logDamage().map(Damage::new))
+        .or(() -> sample.logDamage().map(Damage::corrupt))
         .flatMap(this::automatic)
         .ifPresent(reason -> effects.add(new AskConsent(reason)));
     return new Transition(next, effects);
@@ -301,8 +301,17 @@ public record NodeLifecycle(LifecycleSettings settings) {
 
   private static Transition requested(State state) {
     SetAsideReason reason = request(state.damage());
+    // In a dispute, the leader repairs even an empty node only after such a request.
+    if (state instanceof Rejoining it
+        && it.repairObstacle() != null
+        && !it.repairObstacle().isEmpty()) {
+      return to(state, new AskConsent(reason));
+    }
     if (state.isNewcomer() || state instanceof Surveying || state instanceof Confirming) {
-      return to(state, new Refuse(reason, "it has not joined the cluster yet"));
+      return to(
+          state,
+          new Refuse(
+              reason, "it has not joined the cluster yet. `stele doctor` shows what it waits for"));
     }
     return state
         .damage()
@@ -335,7 +344,8 @@ public record NodeLifecycle(LifecycleSettings settings) {
     }
     Optional<String> objection = objection(state, consent);
     if (objection.isEmpty()) {
-      return to(INITIAL, new Effect.SetAside(state.reason().cause()), new Load());
+      Damage.Kind kind = state.damage().map(Damage::kind).orElse(Damage.Kind.CORRUPT);
+      return to(INITIAL, new Effect.SetAside(new Damage(kind, state.reason().cause())), new Load());
     }
     Refuse refuse = new Refuse(state.reason(), objection.get());
     return state.canOpen()

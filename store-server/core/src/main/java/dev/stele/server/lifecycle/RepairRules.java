@@ -46,7 +46,9 @@ public final class RepairRules {
     }
     return disputed && !chosen
         ? Optional.of(
-            "the cluster is DISPUTED, so an operator must choose a state (docs/operations/corruption.md)")
+            "the cluster is DISPUTED, so an operator must choose a state. Make the node with that"
+                + " state the leader, and run `stele cluster rejoin` on the others, first on any that"
+                + " has lost its data (docs/operations/corruption.md)")
         : Optional.empty();
   }
 
@@ -77,7 +79,7 @@ public final class RepairRules {
                 + others
                 + " of "
                 + voters.size()
-                + " voters respond, which is no quorum. Start or add other voters first, or see"
+                + " voters respond, which is no quorum. Start, rejoin or add other voters first, or see"
                 + " docs/operations/disaster-recovery.md");
   }
 }

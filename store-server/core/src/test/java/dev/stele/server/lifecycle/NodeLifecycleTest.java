@@ -159,7 +159,7 @@ final class NodeLifecycleTest {
 
   @Test
   void aCorruptNodeGivesUpLeadershipAtOnceAfterARestartAndWheneverItLeads() {
-    Damage damage = new Damage("a bad block");
+    Damage damage = Damage.corrupt("a bad block");
     load(Belonging.FOUNDER);
 
     assertThat(on(new Event.DamageFound(damage))).contains(new Effect.Renounce());
@@ -177,33 +177,32 @@ final class NodeLifecycleTest {
   @Test
   void aConflictCancelsAnAutomaticRepairThatHasBegun() {
     SetAsideReason reason = new SetAsideReason("a bad block", false);
-    state = new State.SettingAside(reason, Optional.of(new Damage("a bad block")), true);
+    state = new State.SettingAside(reason, Optional.of(Damage.corrupt("a bad block")), true);
 
     on(new Event.DamageFound(AHEAD));
 
     assertThat(on(new Event.Consent(reason, Optional.empty())))
         .noneMatch(Effect.SetAside.class::isInstance);
-    on(new Event.Loaded(Belonging.FOUNDER, false, false, Optional.of(new Damage("a bad block"))));
+    on(
+        new Event.Loaded(
+            Belonging.FOUNDER, false, false, Optional.of(Damage.corrupt("a bad block"))));
     assertThat(state).isEqualTo(new State.Quarantined(AHEAD));
   }
 
-  /** The texts are those of release 0.5.0. */
-  @ParameterizedTest
-  @CsvSource(
-      delimiter = '|',
-      value = {
-        "at log index 5, this node's state differs | CORRUPT",
-        "this data is obsolete: the node has rejoined with another data directory since | OBSOLETE",
-        "this node has committed entry 9 in term 2, but leader n1 has entry 9 in term 3 | AHEAD",
-        "an operator ran `stele cluster rejoin`. Alarms: {CORRUPT=this node has committed entry 9 | AHEAD"
-      })
-  void theSavedTextDeterminesTheKindOfDamage(String text, Damage.Kind kind) {
-    assertThat(new Damage(text).kind()).isEqualTo(kind);
+  @Test
+  void aNodeKeepsDataWhoseDamageItDoesNotKnow() {
+    Optional<Damage> unknown = Optional.of(Damage.read("something else"));
+
+    assertThat(on(new Event.Started(false, unknown))).containsExactly(new Effect.Load());
+    on(new Event.Loaded(Belonging.FOUNDER, false, false, unknown));
+
+    assertThat(state.usesRaft()).isFalse();
+    assertThat(on(sample(Event.Contact.FOLLOWS))).isEmpty();
   }
 
   @Test
   void onlyAServingNodeAdvisesToDeleteAndNeverAPossibleOnlyCopy() {
-    List<KeptData> damaged = List.of(new KeptData("d", new Damage("a bad block")));
+    List<KeptData> damaged = List.of(new KeptData("d", Damage.corrupt("a bad block")));
 
     assertThat(KeptData.alarm(damaged, new State.Serving()).orElseThrow()).contains("delete");
     assertThat(KeptData.alarm(damaged, new State.Syncing(false)).orElseThrow())
@@ -217,12 +216,12 @@ final class NodeLifecycleTest {
   void aRelayReportsItsDamageUntilItHasReopened() {
     load(Belonging.RELAY);
 
-    assertThat(on(new Event.DamageFound(new Damage("a bad block"))))
+    assertThat(on(new Event.DamageFound(Damage.corrupt("a bad block"))))
         .singleElement()
         .isInstanceOf(Effect.SaveDamage.class);
     assertThat(state.alarm()).contains(Alarm.CORRUPT);
     on(new Event.Reopen());
-    on(new Event.Loaded(Belonging.RELAY, false, false, Optional.of(new Damage("a bad block"))));
+    on(new Event.Loaded(Belonging.RELAY, false, false, Optional.of(Damage.corrupt("a bad block"))));
 
     assertThat(state.obstacle()).isEmpty();
   }

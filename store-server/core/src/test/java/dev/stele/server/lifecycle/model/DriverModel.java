@@ -163,7 +163,7 @@ final class DriverModel {
       }
       set(node().leading(false));
     } else if (effect instanceof Effect.SetAside setAside) {
-      setAside(setAside.cause());
+      setAside(setAside.damage());
     } else if (effect instanceof Effect.Open && failsToOpen) {
       failsToOpen = false;
       apply(new Event.OpenFailed(Optional.of(Model.CORRUPT)));
@@ -226,13 +226,13 @@ final class DriverModel {
             Optional.ofNullable(markers.damage())));
   }
 
-  private void setAside(String cause) {
-    Disk.Kept kept = new Disk.Kept(node().raft(), new Damage(cause));
+  private void setAside(Damage damage) {
+    Disk.Kept kept = new Disk.Kept(node().raft(), damage);
     set(
         node()
             .with(new Disk.Markers(0, Belonging.UNDECIDED, false, List.of(), null, kept))
             .with(Disk.Raft.EMPTY));
-    if (!cause.contains("an operator")) {
+    if (!damage.cause().contains("an operator")) {
       new Rules(world).discards(kept.raft());
     }
   }

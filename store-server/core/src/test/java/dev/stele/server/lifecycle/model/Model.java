@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The steps of a {@link Scenario}, and what they have reached. For one thread. */
 final class Model {
-  static final Damage CORRUPT = new Damage("a block is damaged");
+  static final Damage CORRUPT = Damage.corrupt("a block is damaged");
   static final Damage AHEAD = Damage.ahead("N", "the leader lacks it");
 
   final Scenario scenario;
