@@ -87,7 +87,7 @@ final class ClusterRules {
     }
     for (Inspection node : nodes) {
       for (MissingNode missing : node.response().getUnreachableList()) {
-        if (missing.getId().equals(id)) {
+        if (missing.getId().equals(id) && !isRejectedForLostData(node, missing)) {
           found.add(
               Problem.LINK_DOWN,
               "%s called %s at %s, which %s"
@@ -110,11 +110,7 @@ final class ClusterRules {
                         || status.getRole() == NodeStatus.Role.LEADER
                         || status.getDetail().contains(LeaderLink.CANNOT_CALL));
     if (!hasLeader) {
-      long running = voters.stream().filter(this::isRunning).count();
-      found.add(
-          Problem.NO_LEADER,
-          "%s of %s voters respond, and a quorum is %s"
-              .formatted(running, voters.size(), voters.size() / 2 + 1));
+      quorum(voters);
     }
     for (Inspection node : nodes) {
       boolean explained =
@@ -136,6 +132,48 @@ final class ClusterRules {
     if (elections > ELECTIONS_MAX) {
       found.add(Problem.FREQUENT_ELECTIONS, elections + " elections in the last 10 minutes");
     }
+  }
+
+  private void quorum(List<ClusterNode> voters) {
+    int quorum = voters.size() / 2 + 1;
+    // The founders of a new cluster that refuse each other have the same alarm.
+    boolean isFormed =
+        nodes.stream()
+            .anyMatch(node -> node.status().getApplied() > 0 || node.status().getTerm() > 0);
+    List<String> lost =
+        voters.stream()
+            .map(ClusterNode::getId)
+            .filter(id -> isFormed && hasLostItsData(id))
+            .toList();
+    long running = voters.stream().filter(this::isRunning).count() - lost.size();
+    found.add(
+        Problem.NO_LEADER,
+        "%s of %s voters respond%s, and a quorum is %s"
+            .formatted(
+                running, voters.size(), lost.isEmpty() ? "" : " and have their data", quorum));
+    if (!lost.isEmpty() && voters.size() - lost.size() < quorum) {
+      found.advise(
+          Problem.NO_LEADER,
+          "The quorum is lost, because the data is gone on " + String.join(", ", lost),
+          "If their volumes still exist, mount them and restart these nodes. Otherwise only disaster recovery helps: stop a node that has data, and run 'stele snapshot recover' on its directory.",
+          "disaster-recovery.md");
+    } else if (running < quorum) {
+      found.advise(
+          Problem.NO_LEADER,
+          "No responding node has a leader, because too few voters are up for a quorum",
+          "Start the nodes that are down, or restore the network to them. If they are lost permanently, follow docs/operations/disaster-recovery.md.",
+          "troubleshoot.md#no-leader");
+    }
+  }
+
+  private boolean hasLostItsData(String id) {
+    return nodes.stream().anyMatch(node -> node.id().equals(id) && node.hasLostItsData());
+  }
+
+  /** A node without data and its peers reject each other's Raft ids, over a link that works. */
+  private boolean isRejectedForLostData(Inspection caller, MissingNode called) {
+    return called.getDetail().contains("INVALID_ARGUMENT")
+        && (caller.hasLostItsData() || hasLostItsData(called.getId()));
   }
 
   private void lag(Inspection node) {

@@ -237,4 +237,63 @@ final class DoctorTest {
         .addReadings(Measure.FACTS_LIMIT.of("config", 100));
     assertThat(findings()).extracting(Finding::getSummary).containsExactly(summary);
   }
+
+  private void loseData(int node) {
+    nodes.forEach(
+        each -> each.getStatusBuilder().setHealthy(false).setRole(NodeStatus.Role.FOLLOWER));
+    nodes.get(node).clearHeader().getStatusBuilder().addAlarmsBuilder().setName("REJOINING");
+    nodes
+        .get(0)
+        .addUnreachableBuilder()
+        .setId("n" + node)
+        .setDetail("did not answer: INVALID_ARGUMENT to is n" + node);
+  }
+
+  @Test
+  void onlyALostMajorityOfDisksNeedsDisasterRecovery() {
+    nodes.get(0).getStatusBuilder().setTerm(1);
+    loseData(1);
+    assertThat(findings().get(0).toString()).doesNotContain("disaster");
+
+    loseData(2);
+    assertThat(rules()).containsExactly("no-leader[n0, n1, n2]", "rejoining[n1, n2]");
+    assertThat(findings().get(0).toString())
+        .contains("The quorum is lost", "1 of 3 voters", "stele snapshot recover")
+        .doesNotContain("network");
+
+    nodes.get(0).getStatusBuilder().setTerm(0);
+    assertThat(findings().get(0).toString())
+        .as("before the first election")
+        .doesNotContain("disaster");
+  }
+
+  @Test
+  void aStoppedNodeThatCompletesTheQuorumComesBeforeRecovery() {
+    nodes.get(0).getStatusBuilder().setTerm(1);
+    loseData(1);
+    nodes.remove(2);
+    cut(0, "n2");
+    cut(1, "n2");
+    assertThat(findings().get(0).getNextStep())
+        .startsWith("Start the nodes")
+        .contains("disaster-recovery.md");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "corrupt, any text, replace",
+    "'', a file is damaged, replace",
+    "'', any text, only copy",
+    "newer, a file is damaged, only copy"
+  })
+  void theAdviceForDamageFollowsItsCode(String code, String text, String advice) {
+    nodes
+        .get(1)
+        .setDamageCode(code)
+        .getStatusBuilder()
+        .addAlarmsBuilder()
+        .setName("CORRUPT")
+        .setDetail(text);
+    assertThat(findings().get(0).getNextStep()).contains(advice);
+  }
 }
