@@ -130,10 +130,8 @@ record Footprint(
             .mapToLong(BufferPoolMXBean::getMemoryUsed)
             .sum();
     long netty = io.grpc.netty.shaded.io.netty.util.internal.PlatformDependent.usedDirectMemory();
-    long ratis =
-        org.apache.ratis.thirdparty.io.netty.util.internal.PlatformDependent.usedDirectMemory();
-    // Both return -1 if they don't count.
-    return nio + Math.max(0, netty) + Math.max(0, ratis);
+    // It is -1 if Netty does not count.
+    return nio + Math.max(0, netty);
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.patch;
 
+import io.grpc.netty.shaded.io.netty.util.concurrent.EventExecutor;
 import java.util.List;
 import java.util.concurrent.AbstractExecutorService;
 import java.util.concurrent.CompletableFuture;
@@ -8,7 +9,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.thirdparty.io.netty.util.concurrent.EventExecutor;
 
 /**
  * Makes a follower build its append responses on the event loop that sends them.

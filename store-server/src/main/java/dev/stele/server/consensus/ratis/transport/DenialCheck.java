@@ -6,13 +6,13 @@ import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.port.Caller;
 import dev.stele.tls.TlsContext.Peer;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLEngine;
-import org.apache.ratis.thirdparty.io.netty.channel.Channel;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,7 +2,26 @@
 package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.common.WorkerThread;
+import dev.stele.server.net.LoopGroup;
 import dev.stele.tls.HostResolver;
+import io.grpc.netty.shaded.io.netty.bootstrap.Bootstrap;
+import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFactory;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.netty.shaded.io.netty.channel.EventLoop;
+import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
+import io.grpc.netty.shaded.io.netty.channel.SingleThreadIoEventLoop;
+import io.grpc.netty.shaded.io.netty.channel.WriteBufferWaterMark;
+import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollServerSocketChannel;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
+import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
+import io.grpc.netty.shaded.io.netty.util.concurrent.FastThreadLocalThread;
 import java.net.InetSocketAddress;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -13,25 +32,6 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.apache.ratis.thirdparty.io.netty.bootstrap.Bootstrap;
-import org.apache.ratis.thirdparty.io.netty.bootstrap.ServerBootstrap;
-import org.apache.ratis.thirdparty.io.netty.channel.Channel;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelFactory;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelFuture;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelHandlerContext;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandlerAdapter;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelOption;
-import org.apache.ratis.thirdparty.io.netty.channel.EventLoop;
-import org.apache.ratis.thirdparty.io.netty.channel.EventLoopGroup;
-import org.apache.ratis.thirdparty.io.netty.channel.ServerChannel;
-import org.apache.ratis.thirdparty.io.netty.channel.WriteBufferWaterMark;
-import org.apache.ratis.thirdparty.io.netty.channel.epoll.Epoll;
-import org.apache.ratis.thirdparty.io.netty.channel.epoll.EpollEventLoopGroup;
-import org.apache.ratis.thirdparty.io.netty.channel.epoll.EpollServerSocketChannel;
-import org.apache.ratis.thirdparty.io.netty.channel.epoll.EpollSocketChannel;
-import org.apache.ratis.thirdparty.io.netty.channel.nio.NioEventLoopGroup;
-import org.apache.ratis.thirdparty.io.netty.channel.socket.nio.NioServerSocketChannel;
-import org.apache.ratis.thirdparty.io.netty.channel.socket.nio.NioSocketChannel;
 
 /**
  * The threads of a node's transport: an event loop for its own requests, one for those of other
@@ -53,8 +53,8 @@ final class TransportThreads {
   /** The unsent bytes on a connection at which a pipeline pauses and resumes. */
   private static final WriteBufferWaterMark UNSENT = new WriteBufferWaterMark(1 << 20, 4 << 20);
 
-  private final EventLoopGroup asking;
-  private final EventLoopGroup asked;
+  private final EventLoop asking;
+  private final EventLoop asked;
   private final ThreadPoolExecutor blocking;
   private final int connectMillis;
 
@@ -65,8 +65,8 @@ final class TransportThreads {
 
   TransportThreads(String selfId, long connectNanos) {
     connectMillis = (int) TimeUnit.NANOSECONDS.toMillis(connectNanos);
-    asking = group("stele-raft-out-" + selfId);
-    asked = group("stele-raft-in-" + selfId);
+    asking = loop("stele-raft-out-" + selfId);
+    asked = loop("stele-raft-in-" + selfId);
     AtomicInteger count = new AtomicInteger();
     blocking =
         new ThreadPoolExecutor(
@@ -80,20 +80,34 @@ final class TransportThreads {
   }
 
   /** Netty only logs an error that ends an event loop, so the thread reports its own end. */
-  private EventLoopGroup group(String name) {
-    ThreadFactory named = WorkerThread.named(name);
+  private EventLoop loop(String name) {
+    ThreadGroup node = Thread.currentThread().getThreadGroup();
     ThreadFactory threads =
-        loop ->
-            named.newThread(
-                () -> {
-                  loop.run();
-                  if (!closing) {
-                    throw new IllegalStateException("the event loop ended after an error");
-                  }
-                });
-    return Epoll.isAvailable()
-        ? new EpollEventLoopGroup(1, threads)
-        : new NioEventLoopGroup(1, threads);
+        loop -> {
+          // Netty's allocator needs no lock on this type of thread.
+          Thread thread = new FastThreadLocalThread(node, () -> runUntilClosed(loop), name);
+          thread.setDaemon(true);
+          return thread;
+        };
+    return new SingleThreadIoEventLoop(null, threads, LoopGroup.pollers()) {
+      @Override
+      protected void run() {
+        super.run();
+        // Netty closes no channel if the shutdown begins while the loop runs its tasks.
+        for (Channel channel : open) {
+          if (channel.isRegistered() && channel.eventLoop().inEventLoop()) {
+            channel.unsafe().close(channel.unsafe().voidPromise());
+          }
+        }
+      }
+    };
+  }
+
+  private void runUntilClosed(Runnable loop) {
+    loop.run();
+    if (!closing) {
+      throw new IllegalStateException("the event loop ended after an error");
+    }
   }
 
   private <C extends Channel> C tracked(C channel) {
@@ -104,12 +118,12 @@ final class TransportThreads {
 
   /** The event loop for all requests of this node. */
   EventLoop asking() {
-    return asking.next();
+    return asking;
   }
 
   /** The event loop for all requests of other nodes. */
   EventLoop asked() {
-    return asked.next();
+    return asked;
   }
 
   /**

@@ -3,11 +3,11 @@ package dev.stele.server.consensus.ratis.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import java.io.IOException;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
-import org.apache.ratis.thirdparty.io.netty.buffer.Unpooled;
 import org.junit.jupiter.api.Test;
 
 final class AppendParserTest {
