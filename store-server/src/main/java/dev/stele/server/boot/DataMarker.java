@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.server.common.Marker;
 import dev.stele.server.common.RecoveryAdvice;
 import dev.stele.server.lifecycle.Belonging;
@@ -13,7 +9,9 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -81,8 +79,6 @@ record DataMarker(
     return new DataMarker(format, cluster, node, dataId, created, used, version, now, id);
   }
 
-  private static final ObjectMapper JSON = new ObjectMapper();
-
   /** The marker in {@code directory}, if there is one. */
   static Optional<DataMarker> read(Path directory) throws IOException {
     Path file = Marker.NODE.in(directory);
@@ -93,13 +89,13 @@ record DataMarker(
     if (text.get().length() > Marker.MAX_BYTES) {
       throw unreadable(file, "it is too long");
     }
-    JsonNode json;
+    Map<String, Object> json;
     try {
-      json = JSON.readTree(text.get());
-    } catch (JsonProcessingException e) {
+      json = FlatJson.parse(text.get());
+    } catch (IOException e) {
       throw unreadable(file, "it is not valid JSON");
     }
-    int format = json.path("formatVersion").asInt(0);
+    int format = json.get("formatVersion") instanceof Number number ? number.intValue() : 0;
     if (format < 1) {
       throw unreadable(file, "it has no formatVersion");
     }
@@ -111,18 +107,17 @@ record DataMarker(
               + ", but this version supports formats up to "
               + FORMAT
               + ". A newer version, "
-              + json.path(VERSION).asText("?")
+              + json.getOrDefault(VERSION, "?")
               + ", wrote it. Run that version or a later one.");
     }
-    JsonNode cluster = json.path("cluster");
-    JsonNode node = json.path("node");
-    JsonNode dataId = json.path("dataId");
-    JsonNode used = json.path("used");
     Optional<Belonging> belonging =
         Arrays.stream(Belonging.values())
-            .filter(it -> text(it).equals(json.path("belonging").asText("")))
+            .filter(it -> text(it).equals(json.get("belonging")))
             .findFirst();
-    if (!cluster.isTextual() || !node.isTextual() || !dataId.isTextual() || !used.isBoolean()) {
+    if (!(json.get("cluster") instanceof String cluster
+        && json.get("node") instanceof String node
+        && json.get("dataId") instanceof String dataId
+        && json.get("used") instanceof Boolean used)) {
       throw unreadable(file, "it lacks cluster, node, dataId or used");
     }
     if (belonging.isEmpty()) {
@@ -131,19 +126,19 @@ record DataMarker(
     return Optional.of(
         new DataMarker(
             format,
-            cluster.textValue(),
-            node.textValue(),
-            dataId.textValue(),
-            json.path("created").asText(""),
-            used.booleanValue(),
-            json.path(VERSION).asText(""),
+            cluster,
+            node,
+            dataId,
+            json.getOrDefault("created", "").toString(),
+            used,
+            json.getOrDefault(VERSION, "").toString(),
             belonging.get(),
-            json.path(INCARNATION).asText("")));
+            json.getOrDefault(INCARNATION, "").toString()));
   }
 
   /** Replaces the marker; returns once the new one would survive a power loss. */
   void write(Path directory) throws IOException {
-    ObjectNode json = JSON.createObjectNode();
+    Map<String, Object> json = new LinkedHashMap<>();
     json.put("formatVersion", format);
     json.put("cluster", cluster);
     json.put("node", node);
@@ -155,7 +150,7 @@ record DataMarker(
     if (!incarnation.isEmpty()) {
       json.put(INCARNATION, incarnation);
     }
-    Marker.NODE.write(directory, json.toPrettyString() + "\n");
+    Marker.NODE.write(directory, FlatJson.format(json));
   }
 
   private static DataDirectoryException unreadable(Path file, String why) {
