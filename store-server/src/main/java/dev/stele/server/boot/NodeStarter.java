@@ -27,6 +27,7 @@ import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.maintenance.LeaderTasks;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.net.DnsMonitor;
+import dev.stele.server.net.NettySetup;
 import dev.stele.server.peer.RelayRoster;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.ChangeListener;
@@ -115,6 +116,7 @@ final class NodeStarter {
   /** Rejects an unsupported JVM or unusable credentials, before the data directory is touched. */
   static void check(StoreConfig config) {
     try {
+      NettySetup.configure();
       RatisInternals.get();
       checkHeap(config);
       CredentialRefresh.open(config);
@@ -162,8 +164,7 @@ final class NodeStarter {
 
   private NodeComponents openAll() throws IOException {
     NodeTls tls = CredentialRefresh.open(config);
-    StorageComponents storage =
-        StorageComponents.open(config, options, faults, directory, alarms, watchSettings, opened);
+    StorageComponents storage = openStorage();
     RocksStateStore store = storage.store();
     NodeMetrics metrics = storage.metrics();
     StateGuard guard = new StateGuard(storage.alarms());
@@ -219,6 +220,13 @@ final class NodeStarter {
         credentials,
         dnsMonitor(consensus, context, metrics),
         admitClients);
+  }
+
+  private StorageComponents openStorage() throws IOException {
+    try (Preloader unused = Preloader.start()) {
+      return StorageComponents.open(
+          config, options, faults, directory, alarms, watchSettings, opened);
+    }
   }
 
   private static void accountMemory(

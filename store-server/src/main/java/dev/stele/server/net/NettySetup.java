@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.net;
+
+import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
+
+/** Netty's one-time initialization. */
+public final class NettySetup {
+  /** In stele-embedded, this name is relocated together with Netty. */
+  private static final String FLIGHT_RECORDER = "io.grpc.netty.shaded.io.netty.jfr.enabled";
+
+  private NettySetup() {}
+
+  /** Keeps Netty from setting up the flight recorder for its buffers. Call it before any use. */
+  public static void configure() {
+    System.getProperties().putIfAbsent(FLIGHT_RECORDER, "false");
+  }
+
+  /** Loads the native library and the allocator. */
+  public static void load() {
+    Object unusedPollers = LoopGroup.pollers();
+    Object unusedAllocator = ByteBufAllocator.DEFAULT;
+  }
+}
