@@ -41,6 +41,7 @@ import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod;
 import dev.stele.client.internal.call.RpcMethod.ClusterMethods;
+import dev.stele.client.internal.call.RpcMethod.HelloMethods;
 import dev.stele.client.internal.claim.DefaultClaims;
 import dev.stele.client.internal.codec.AppliedMessages;
 import dev.stele.client.internal.codec.Responses;
@@ -320,7 +321,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public CompletableFuture<CallerName> whoAmI() {
-    CompletableFuture<CallerName> hello = name(ClusterMethods.HELLO);
+    CompletableFuture<CallerName> hello = name(HelloMethods.HELLO);
     // Hello requires a role. Older nodes lack WhoAmI, so if that fails too, report Hello's error.
     return hello.exceptionallyCompose(
         refused ->

@@ -114,7 +114,7 @@ public record RpcMethod<Q, A>(
   /** Asks a node for the store time and for the addresses of all nodes. */
   static RpcCall<HelloRequest, HelloResponse, HelloResponse> hello(Route route) {
     return new RpcCall<>(
-        ClusterMethods.HELLO,
+        HelloMethods.HELLO,
         route,
         false,
         header -> HelloRequest.newBuilder().setHeader(header).build(),
@@ -134,6 +134,14 @@ public record RpcMethod<Q, A>(
   /** The name for display and metrics, for example {@code Put}. */
   public String name() {
     return String.valueOf(descriptor.getBareMethodName());
+  }
+
+  /** The method that every client calls. */
+  public static final class HelloMethods {
+    public static final RpcMethod<HelloRequest, HelloResponse> HELLO =
+        new RpcMethod<>(ClusterGrpc.getHelloMethod(), HelloResponse::getHeader, false);
+
+    private HelloMethods() {}
   }
 
   /** Methods that read facts. */
@@ -246,8 +254,6 @@ public record RpcMethod<Q, A>(
 
   /** Methods for the cluster and for reports of watchers. */
   public static final class ClusterMethods {
-    public static final RpcMethod<HelloRequest, HelloResponse> HELLO =
-        new RpcMethod<>(ClusterGrpc.getHelloMethod(), HelloResponse::getHeader, false);
     public static final RpcMethod<HelloRequest, HelloResponse> WHO_AM_I =
         new RpcMethod<>(ClusterGrpc.getWhoAmIMethod(), HelloResponse::getHeader, false);
     public static final RpcMethod<ReportBackupRequest, ReportBackupResponse> REPORT_BACKUP =

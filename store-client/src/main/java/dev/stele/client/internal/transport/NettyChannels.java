@@ -53,9 +53,8 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
 
   static {
     // Netty would set up the flight recorder for events of its buffers, while the first requests
-    // wait. A Netty that is not relocated is the application's too, and stays as it is.
-    boolean own = FLIGHT_RECORDER.startsWith("dev.stele.");
-    if (own && System.getProperty(FLIGHT_RECORDER) == null) {
+    // wait.
+    if (System.getProperty(FLIGHT_RECORDER) == null) {
       System.setProperty(FLIGHT_RECORDER, "false");
     }
   }
