@@ -2,6 +2,7 @@
 package dev.stele.server.admission;
 
 import dev.stele.server.admission.KindPolicyCache.TickerMeter;
+import dev.stele.server.common.Lazy;
 import dev.stele.server.common.RetryDelay;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
@@ -43,14 +44,14 @@ import java.util.concurrent.atomic.LongAdder;
 public final class MemberReports {
   private final CommandLog log;
   private final ReportRule rule;
-  private final ReportBudget budget;
+  private final Lazy<ReportBudget> budget;
   private final ReportMetrics metrics;
 
   public MemberReports(
       CommandLog log, ReportSettings settings, Ticker ticker, MeterRegistry meters) {
     this.log = log;
     rule = new ReportRule(settings.thresholdPercent());
-    budget = new ReportBudget(settings, ticker);
+    budget = new Lazy<>(() -> new ReportBudget(settings, ticker));
     metrics = new ReportMetrics(meters);
   }
 
@@ -141,7 +142,7 @@ public final class MemberReports {
   private CompletableFuture<ReportOutcome> propose(
       ReportRule.Weight weight, UpdateMember report, Sender sender) {
     String member = report.lease().name();
-    Duration wait = budget.take(member, weight == ReportRule.Weight.HEALTH);
+    Duration wait = budget.get().take(member, weight == ReportRule.Weight.HEALTH);
     if (!wait.isZero()) {
       return CompletableFuture.completedFuture(new ReportOutcome.Deferred(wait));
     }
@@ -157,7 +158,7 @@ public final class MemberReports {
     if (proposal instanceof Proposal.Unknown unknown) {
       return new ReportOutcome.Unknown(unknown.message());
     }
-    budget.giveBack(member);
+    budget.get().giveBack(member);
     return new ReportOutcome.NotProposed((Proposal.NotProposed) proposal);
   }
 

@@ -21,6 +21,7 @@ import dev.stele.server.transport.call.CallChecks;
 import dev.stele.server.transport.call.CallTimes;
 import dev.stele.server.transport.call.Revocations;
 import dev.stele.server.transport.call.Rpc;
+import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.call.TokenCallers;
 import dev.stele.server.transport.http.HttpRuntime;
 import dev.stele.server.transport.http.Site;
@@ -70,7 +71,7 @@ public final class ApiServer implements AutoCloseable {
   private final AppliedMetrics appliedMetrics;
   private int port;
   private final HttpSites sites;
-  private final List<Rpc> served;
+  private final RpcTable served;
   private final List<Rpc> etcdServices;
   private final ScheduledFuture<?> timer;
 
@@ -99,14 +100,14 @@ public final class ApiServer implements AutoCloseable {
     revocations =
         new Revocations(
             context.store(), context.accesses(), tokens, connections, Clock.systemUTC());
-    served = services.all();
-    etcdServices = settings.etcd().isPresent() ? services.etcd.all() : List.of();
+    etcdServices = settings.etcd().isPresent() ? services.etcd.get().all() : List.of();
+    served = services.table();
     CallChecks checks = checks(context, network, tokens, revocations);
     HttpRuntime runtime =
         new HttpRuntime(
             settings, services.runtime, checks, network, context.selfId(), requests.readers());
     sites = new HttpSites(requests, readiness, loops, connections, runtime);
-    settings.etcd().ifPresent(own -> services.etcd.advertise(own.advertise()));
+    settings.etcd().ifPresent(own -> services.etcd.get().advertise(own.advertise()));
     PeerMonitor peers = new PeerMonitor(context, services.statuses, requests.disks());
     timer =
         new PeriodicTasks()
@@ -220,7 +221,7 @@ public final class ApiServer implements AutoCloseable {
 
   /** Opens the JSON listener in the same way as the etcd listener. */
   public int listenForJson() throws IOException {
-    return sites.json(settings.web().orElseThrow(), served);
+    return sites.json(settings.web().orElseThrow(), rpcs());
   }
 
   /** Opens a plaintext listener on a free port, and returns that. For tests of the transport. */
@@ -235,7 +236,7 @@ public final class ApiServer implements AutoCloseable {
 
   /** The RPC table of the API listener. */
   List<Rpc> rpcs() {
-    return served;
+    return served.loadAll();
   }
 
   /** Rejects new calls, gives calls in flight a grace period, and stops everything. */

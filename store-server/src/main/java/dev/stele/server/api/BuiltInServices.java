@@ -9,6 +9,7 @@ import dev.stele.server.transport.call.RequestBytes;
 import dev.stele.server.transport.call.ResponseBytes;
 import dev.stele.server.transport.call.Role;
 import dev.stele.server.transport.call.Rpc;
+import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.call.UnaryCall.Access;
 import io.grpc.BindableService;
 import io.grpc.Context;
@@ -21,8 +22,8 @@ import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import io.grpc.Status;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -34,9 +35,14 @@ final class BuiltInServices extends Server {
   /** Reflection reserves nothing, and responds with descriptors of about this size. */
   private static final int REFLECTION_RESPONSE_BYTES = 64 << 10;
 
-  private final List<ServerServiceDefinition> reflected = new ArrayList<>();
+  private final List<ServerServiceDefinition> reflected = new CopyOnWriteArrayList<>();
+  private final RpcTable table;
 
-  /** Has reflection list a service of the RPC table. Call it before the first call. */
+  BuiltInServices(RpcTable table) {
+    this.table = table;
+  }
+
+  /** Has reflection list a service of the RPC table. */
   void reflect(ServiceDescriptor service) {
     ServerServiceDefinition.Builder listed = ServerServiceDefinition.builder(service);
     for (MethodDescriptor<?, ?> method : service.getMethods()) {
@@ -154,6 +160,7 @@ final class BuiltInServices extends Server {
 
   @Override
   public List<ServerServiceDefinition> getImmutableServices() {
+    table.loadAll();
     return reflected;
   }
 

@@ -49,6 +49,7 @@ import dev.stele.server.api.grpc.ResponseHeaders;
 import dev.stele.server.api.grpc.TenantsService;
 import dev.stele.server.api.grpc.WatchService;
 import dev.stele.server.api.grpc.parse.AppliedParser;
+import dev.stele.server.common.Lazy;
 import dev.stele.server.diagnostics.DiagnosticsService;
 import dev.stele.server.peer.CheckpointSender;
 import dev.stele.server.peer.NodeStatusReader;
@@ -68,27 +69,41 @@ import dev.stele.server.transport.call.DefaultWait;
 import dev.stele.server.transport.call.PeerClient;
 import dev.stele.server.transport.call.Role;
 import dev.stele.server.transport.call.Rpc;
+import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.call.ServiceBuilder;
 import io.grpc.BindableService;
 import io.grpc.ServiceDescriptor;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.protobuf.services.HealthStatusManager;
 import io.grpc.protobuf.services.ProtoReflectionService;
 import io.grpc.protobuf.services.ProtoReflectionServiceV1;
+import io.grpc.reflection.v1.ServerReflectionGrpc;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.stream.Stream;
 
 /**
  * The table of all RPCs. Each row has a method, who may call it, its access, its handler and its
  * {@link Trait}s, in addition to those of its service.
  */
 final class GrpcServices implements AutoCloseable {
+  /** What peers and clients call during a failover, when loading classes would prolong it. */
+  private static final List<String> FAILOVER_SERVICES =
+      List.of(
+          PeerGrpc.SERVICE_NAME,
+          ClusterGrpc.SERVICE_NAME,
+          PipelineGrpc.SERVICE_NAME,
+          FactsGrpc.SERVICE_NAME,
+          LeasesGrpc.SERVICE_NAME,
+          WatchGrpc.SERVICE_NAME,
+          MembersGrpc.SERVICE_NAME,
+          ClaimsGrpc.SERVICE_NAME);
+
   final LeaseKeepAlives keepAlives;
   final OpenPipelines pipelines = new OpenPipelines();
 
   final NodeStatusReader statuses;
   final PeerClient peers;
-  final EtcdServices etcd;
+  final Lazy<EtcdServices> etcd;
   final DiagnosticsService diagnostics;
   final RelayRoster relays;
 
@@ -98,7 +113,8 @@ final class GrpcServices implements AutoCloseable {
   private final RequestLayer requests;
   private final ServerContext context;
   final CallRuntime runtime;
-  private final BuiltInServices builtIn = new BuiltInServices();
+  private final RpcTable table = new RpcTable();
+  private final BuiltInServices builtIn = new BuiltInServices(table);
   private final HealthStatusManager health;
   private final ScheduledExecutorService timer;
   private final CheckpointSender checkpoints;
@@ -129,41 +145,48 @@ final class GrpcServices implements AutoCloseable {
 
     checkpoints = new CheckpointSender(context);
     relays = new RelayRoster(context);
-    etcd = new EtcdServices(requests, runtime, statuses, timer, settings);
+    etcd = new Lazy<>(() -> new EtcdServices(requests, runtime, statuses, timer, settings));
   }
 
-  List<Rpc> all() {
+  /** Fills the table. Call it once. */
+  RpcTable table() {
     ResponseHeaders headers = new ResponseHeaders(context);
     FactsService facts = new FactsService(headers, requests.writes(), requests.reads());
-    AwaitApplied applied = new AwaitApplied(requests, headers, peers, timer);
-    WatcherReports watchers =
-        new WatcherReports(
-            context.namedWatchers(),
-            context.ticker(),
-            requests.readers(),
-            timer,
-            AppliedParser::filter);
-    List<Rpc> factRows = facts(facts);
-    return Stream.of(
-            factRows,
-            pipeline(new PipelineService(facts, factRows, runtime, pipelines)),
-            maintenance(facts, new BackupReports(requests, headers, peers)),
-            cluster(new ClusterService(requests, headers, statuses)),
-            peer(new PeerService(context, statuses, watchers)),
-            etcdPeer(),
-            etcdRoster(),
-            diagnostics(),
-            watch(new WatchService(context, headers), applied),
-            leases(new LeasesService(requests, headers)),
-            members(new MembersService(requests, headers)),
-            claims(new ClaimsService(headers, requests.writes())),
-            tenants(new TenantsService(headers, requests.reads())),
-            builtIn.rows(
-                health.getHealthService(), Role.ANYBODY, PROTECTED, PLAINTEXT, WHEN_CORRUPT),
-            builtIn.rows(ProtoReflectionServiceV1.newInstance(), KNOWN, WHEN_CORRUPT),
-            builtIn.rows(olderReflection(), KNOWN, WHEN_CORRUPT))
-        .flatMap(List::stream)
-        .toList();
+    RelayFeed feed = new RelayFeed(context, requests.readers());
+    table
+        .add(FactsGrpc.SERVICE_NAME, () -> facts(facts))
+        .add(PipelineGrpc.SERVICE_NAME, () -> pipeline(facts))
+        .add(
+            MaintenanceGrpc.SERVICE_NAME,
+            () -> maintenance(facts, new BackupReports(requests, headers, peers)))
+        .add(
+            ClusterGrpc.SERVICE_NAME,
+            () -> cluster(new ClusterService(requests, headers, statuses)))
+        .add(PeerGrpc.SERVICE_NAME, () -> peer(feed))
+        .add(EtcdPeerGrpc.SERVICE_NAME, this::etcdPeer)
+        .add(EtcdRosterGrpc.SERVICE_NAME, this::etcdRoster)
+        .add(DiagnosticsGrpc.SERVICE_NAME, this::diagnostics)
+        .add(WatchGrpc.SERVICE_NAME, () -> watch(headers))
+        .add(LeasesGrpc.SERVICE_NAME, () -> leases(new LeasesService(requests, headers)))
+        .add(MembersGrpc.SERVICE_NAME, () -> members(new MembersService(requests, headers)))
+        .add(ClaimsGrpc.SERVICE_NAME, () -> claims(new ClaimsService(headers, requests.writes())))
+        .add(TenantsGrpc.SERVICE_NAME, () -> tenants(new TenantsService(headers, requests.reads())))
+        .add(
+            HealthGrpc.SERVICE_NAME,
+            () ->
+                builtIn.rows(
+                    health.getHealthService(), Role.ANYBODY, PROTECTED, PLAINTEXT, WHEN_CORRUPT))
+        .add(
+            ServerReflectionGrpc.SERVICE_NAME,
+            () -> builtIn.rows(ProtoReflectionServiceV1.newInstance(), KNOWN, WHEN_CORRUPT))
+        .add(
+            io.grpc.reflection.v1alpha.ServerReflectionGrpc.SERVICE_NAME,
+            () -> builtIn.rows(olderReflection(), KNOWN, WHEN_CORRUPT));
+    if (context.nodes().size() != 1) {
+      FAILOVER_SERVICES.forEach(table::load);
+      etcd.ifCreated(any -> table.load(EtcdPeerGrpc.SERVICE_NAME));
+    }
+    return table;
   }
 
   private ServiceBuilder service(ServiceDescriptor descriptor, Rpc.Option... options) {
@@ -189,7 +212,9 @@ final class GrpcServices implements AutoCloseable {
         .build();
   }
 
-  private List<Rpc> pipeline(PipelineService pipeline) {
+  private List<Rpc> pipeline(FactsService facts) {
+    PipelineService pipeline =
+        new PipelineService(facts, table.load(FactsGrpc.SERVICE_NAME), runtime, pipelines);
     return service(PipelineGrpc.getServiceDescriptor())
         .addStream(PipelineGrpc.getExchangeMethod(), KNOWN, pipeline)
         .build();
@@ -302,7 +327,9 @@ final class GrpcServices implements AutoCloseable {
         .build();
   }
 
-  private List<Rpc> watch(WatchService watches, AwaitApplied applied) {
+  private List<Rpc> watch(ResponseHeaders headers) {
+    WatchService watches = new WatchService(context, headers);
+    AwaitApplied applied = new AwaitApplied(requests, headers, peers, timer);
     return service(WatchGrpc.getServiceDescriptor())
         .addStream(WatchGrpc.getWatchMethod(), BY_REQUEST, watches, WATCH)
         .add(WatchGrpc.getAwaitAppliedMethod(), BY_REQUEST, READ, applied::awaitApplied, VIA_RELAY)
@@ -348,8 +375,15 @@ final class GrpcServices implements AutoCloseable {
         .build();
   }
 
-  private List<Rpc> peer(PeerService peer) {
-    RelayFeed feed = new RelayFeed(context, requests.readers());
+  private List<Rpc> peer(RelayFeed feed) {
+    WatcherReports watchers =
+        new WatcherReports(
+            context.namedWatchers(),
+            context.ticker(),
+            requests.readers(),
+            timer,
+            AppliedParser::filter);
+    PeerService peer = new PeerService(context, statuses, watchers);
     return service(PeerGrpc.getServiceDescriptor(), WHEN_CORRUPT)
         .add(PeerGrpc.getConfirmTermMethod(), PEER, READ, peer::confirmTerm)
         .add(PeerGrpc.getConfirmedIndexMethod(), PEER, READ, peer::confirmedIndex, BY_RELAY)
@@ -367,7 +401,7 @@ final class GrpcServices implements AutoCloseable {
 
   private List<Rpc> etcdRoster() {
     return service(EtcdRosterGrpc.getServiceDescriptor(), PLAINTEXT)
-        .add(EtcdRosterGrpc.getListMethod(), Role.ANYBODY, READ, etcd.members()::roster)
+        .add(EtcdRosterGrpc.getListMethod(), Role.ANYBODY, READ, etcd.get().members()::roster)
         .build();
   }
 
@@ -377,11 +411,11 @@ final class GrpcServices implements AutoCloseable {
             EtcdPeerGrpc.getForwardMethod(),
             PEER,
             WRITE,
-            etcd.leader()::forwarded,
+            etcd.get().leader()::forwarded,
             TIMED,
             BATCHED,
             VIA_RELAY)
-        .add(EtcdPeerGrpc.getMemberMethod(), PEER, READ, etcd.members()::own)
+        .add(EtcdPeerGrpc.getMemberMethod(), PEER, READ, etcd.get().members()::own)
         .build();
   }
 
@@ -389,7 +423,7 @@ final class GrpcServices implements AutoCloseable {
   void endLongCalls() {
     requests.stopWaiting();
     keepAlives.close();
-    etcd.endLongCalls();
+    etcd.ifCreated(EtcdServices::endLongCalls);
     pipelines.close();
   }
 

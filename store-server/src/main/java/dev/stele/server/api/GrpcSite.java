@@ -2,7 +2,7 @@
 package dev.stele.server.api;
 
 import dev.stele.server.transport.call.Credentials;
-import dev.stele.server.transport.call.Rpc;
+import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.http.JsonDialect;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.RequestHead;
@@ -10,7 +10,6 @@ import dev.stele.server.transport.http.Routes;
 import dev.stele.server.transport.http.Site;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -22,8 +21,8 @@ final class GrpcSite implements JsonDialect {
 
   private GrpcSite() {}
 
-  static Site of(List<Rpc> rpcs) {
-    return new Site(rpcs, true, new Routes(), new GrpcSite());
+  static Site of(RpcTable rpcs) {
+    return new Site(rpcs, true, new Routes(), new GrpcSite(), () -> true);
   }
 
   @Override

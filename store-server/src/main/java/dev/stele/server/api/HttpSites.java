@@ -12,6 +12,7 @@ import dev.stele.server.transport.ConnectionLimiter;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.WebSettings;
 import dev.stele.server.transport.call.Rpc;
+import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.http.HttpRuntime;
 import dev.stele.server.transport.http.Site;
 import dev.stele.server.transport.http.SiteListener;
@@ -55,7 +56,7 @@ final class HttpSites {
   }
 
   /** Opens the API listener, and returns its port. */
-  int api(ApiSettings settings, List<Rpc> rpcs) throws IOException {
+  int api(ApiSettings settings, RpcTable rpcs) throws IOException {
     ChannelHandler acceptor = connections.acceptor("grpc", context.tls().context(), true);
     return listen("API", settings.host(), settings.port(), GrpcSite.of(rpcs), acceptor);
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.grpc;
 
-import com.google.common.collect.Maps;
 import dev.stele.proto.v1.CallBatch;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.PipelineCall;
@@ -18,6 +17,7 @@ import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.transport.call.StreamCall.StreamMethod;
 import io.grpc.MethodDescriptor;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -42,7 +42,10 @@ public final class PipelineService implements StreamMethod<CallBatch> {
     this.facts = facts;
     this.runtime = runtime;
     this.streams = streams;
-    Map<MethodDescriptor<?, ?>, Rpc> byMethod = Maps.uniqueIndex(factRows, Rpc::method);
+    Map<MethodDescriptor<?, ?>, Rpc> byMethod = new HashMap<>();
+    for (Rpc row : factRows) {
+      byMethod.put(row.method(), row);
+    }
     rows.put(RequestCase.PUT, byMethod.get(FactsGrpc.getPutMethod()));
     rows.put(RequestCase.DELETE, byMethod.get(FactsGrpc.getDeleteMethod()));
     rows.put(RequestCase.TXN, byMethod.get(FactsGrpc.getTxnMethod()));

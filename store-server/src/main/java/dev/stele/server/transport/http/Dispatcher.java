@@ -10,7 +10,6 @@ import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,13 +28,9 @@ final class Dispatcher {
   private final Site site;
   private final JsonDialect dialect;
 
-  /** By their gRPC paths. */
-  private final Map<String, Rpc> rpcs = new HashMap<>();
-
   Dispatcher(Site site) {
     this.site = site;
     this.dialect = site.dialect();
-    site.rpcs().forEach(rpc -> rpcs.put("/" + rpc.name(), rpc));
   }
 
   boolean servesHttp2() {
@@ -92,7 +87,7 @@ final class Dispatcher {
   }
 
   private void grpc(Exchange exchange, RequestHead head) {
-    Rpc rpc = rpcs.get(head.path());
+    Rpc rpc = site.rpcs().find(head.path());
     boolean oneResponse = rpc == null || !rpc.sendsManyResponses();
     String encoding = head.headers().getOrDefault("grpc-encoding", "identity");
     CallFormat format = new GrpcFormat(exchange, oneResponse, encoding.equals("gzip"));
@@ -177,7 +172,7 @@ final class Dispatcher {
       CallFormat format,
       String path,
       Supplier<Optional<Duration>> timeout) {
-    Rpc rpc = rpcs.get(path);
+    Rpc rpc = site.rpcs().find(path);
     if (rpc == null) {
       exchange.link.rejected(Reason.NOT_FOUND);
       String shown =

@@ -2,6 +2,7 @@
 package dev.stele.server.transport.http;
 
 import dev.stele.server.transport.call.Rpc;
+import dev.stele.server.transport.call.RpcTable;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
@@ -13,12 +14,21 @@ import java.util.function.BooleanSupplier;
  * @param servesHttp2 while it is false, HTTP/2 connections are closed and new ones refused
  */
 public record Site(
-    List<Rpc> rpcs,
+    RpcTable rpcs,
     boolean servesGrpc,
     Routes routes,
     JsonDialect dialect,
     BooleanSupplier servesHttp2) {
   public Site(List<Rpc> rpcs, boolean servesGrpc, Routes routes, JsonDialect dialect) {
     this(rpcs, servesGrpc, routes, dialect, () -> true);
+  }
+
+  public Site(
+      List<Rpc> rpcs,
+      boolean servesGrpc,
+      Routes routes,
+      JsonDialect dialect,
+      BooleanSupplier servesHttp2) {
+    this(RpcTable.of(rpcs), servesGrpc, routes, dialect, servesHttp2);
   }
 }

@@ -4,27 +4,29 @@ package dev.stele.server.api.grpc.parse;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.Kinds;
+import dev.stele.server.common.Lazy;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
 /** The message type of each built-in kind: the one with the option {@code kind}. */
 public final class BodyTypes {
-  private static final Map<String, Message> PROTOTYPES = prototypes();
+  private static final Map<String, Lazy<Message>> PROTOTYPES = prototypes();
 
   private BodyTypes() {}
 
   /** An empty message of the type of {@code kind}; none if the kind is not built in. */
   public static Optional<Message> prototype(String kind) {
-    return Optional.ofNullable(PROTOTYPES.get(kind));
+    Lazy<Message> prototype = PROTOTYPES.get(kind);
+    return prototype == null ? Optional.empty() : Optional.of(prototype.get());
   }
 
-  private static Map<String, Message> prototypes() {
-    Map<String, Message> prototypes = new TreeMap<>();
+  private static Map<String, Lazy<Message>> prototypes() {
+    Map<String, Lazy<Message>> prototypes = new TreeMap<>();
     for (Descriptor type : Kinds.getDescriptor().getMessageTypes()) {
       String kind = type.getOptions().getExtension(Kinds.kind);
       if (!kind.isEmpty()) {
-        prototypes.put(kind, generated(type));
+        prototypes.put(kind, new Lazy<>(() -> generated(type)));
       }
     }
     return prototypes;
