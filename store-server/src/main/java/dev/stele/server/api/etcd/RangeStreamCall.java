@@ -19,7 +19,10 @@ import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One call of RangeStream: a message for each chunk of keys, then one with header and count. */
+/**
+ * One call of RangeStream: a message for each chunk of keys. The last one also has the header and
+ * the count, because Kubernetes stops reading at the key that fills its page.
+ */
 final class RangeStreamCall extends OneRequestCall<RangeRequest> {
   private final EtcdKv kv;
   private final EtcdHeaders headers;
@@ -82,14 +85,18 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
     long revision = snapshot.meta().revision();
     Position position = ResponseEncoder.position(request, Position.behind(revision));
     KeySelection selection = kv.selection(request);
-    List<Encoding> messages = new ArrayList<>();
+    List<Encoding> chunks = new ArrayList<>();
     // Every part must be a whole number of keys, so none is encoded in advance.
     for (Encoding.Part keys :
         selection.select(snapshot, position, RangeResponse.KVS_FIELD_NUMBER, -1)) {
-      messages.add(message(new Encoding().add(keys)));
+      chunks.add(new Encoding().add(keys));
     }
-    RangeResponse last = selection.totals().toBuilder().setHeader(headers.at(revision)).build();
-    messages.add(message(new Encoding().add(last)));
+    if (chunks.isEmpty()) {
+      chunks.add(new Encoding());
+    }
+    RangeResponse totals = selection.totals().toBuilder().setHeader(headers.at(revision)).build();
+    chunks.get(chunks.size() - 1).add(totals);
+    List<Encoding> messages = chunks.stream().map(RangeStreamCall::message).toList();
     long retained = messages.stream().mapToLong(Encoding::retainedBytes).sum();
     return new Plan(messages.iterator(), large.retain(call, retained, position.revision() - 1));
   }

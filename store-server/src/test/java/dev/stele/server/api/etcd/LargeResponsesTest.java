@@ -15,8 +15,10 @@ import dev.stele.proto.etcd.KVGrpc;
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.RangeResponse;
+import dev.stele.proto.etcd.RangeStreamResponse;
 import dev.stele.proto.etcd.TxnResponse;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.server.transport.call.ChunkedResponse;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
@@ -30,6 +32,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -91,11 +94,45 @@ final class LargeResponsesTest {
         .forEachRemaining(it -> parts.add(it.getRangeResponse()));
 
     assertFilled(whole.getKvsList());
-    assertThat(parts.size()).isEqualTo(KEYS + 1);
+    assertThat(parts.size()).isEqualTo(KEYS);
     assertThat(parts.stream().filter(RangeResponse::hasHeader).count()).isEqualTo(1);
     RangeResponse.Builder merged = RangeResponse.newBuilder();
     parts.forEach(merged::mergeFrom);
     assertThat(merged.build().equals(whole)).isTrue();
+  }
+
+  /** Kubernetes 1.37 takes a page's revision and count from the message with its last key. */
+  @Test
+  void everyStreamedPageEndsWithItsLastKeyAndItsTotals() {
+    int keys = 7;
+    for (int i = 0; i < keys; i++) {
+      node.kv().put(put("events/" + i, "v".repeat(ChunkedResponse.USUAL_BYTES / 3)).build());
+    }
+    for (int limit = 0; limit <= keys + 1; limit++) {
+      RangeRequest.Builder request = list("events/").setLimit(limit);
+      assertStreamsLikeRange(request.clone().setKeysOnly(true).build());
+      assertStreamsLikeRange(request.clone().setCountOnly(true).build());
+      RangeResponse page = assertStreamsLikeRange(request.build());
+      request.setRevision(page.getHeader().getRevision());
+      while (page.getKvsCount() > 0) {
+        node.kv().put(put("elsewhere", "").build());
+        request.setKey(page.getKvs(page.getKvsCount() - 1).getKey().concat(EtcdStubs.text("\0")));
+        page = assertStreamsLikeRange(request.build());
+      }
+    }
+  }
+
+  private static RangeResponse assertStreamsLikeRange(RangeRequest request) {
+    RangeResponse whole = node.kv().range(request);
+    Iterator<RangeStreamResponse> stream = node.kv().rangeStream(request);
+    RangeResponse.Builder read = RangeResponse.newBuilder();
+    do {
+      read.mergeFrom(stream.next().getRangeResponse());
+    } while (read.getKvsCount() < whole.getKvsCount());
+
+    assertThat(read.build().equals(whole)).as("the page of %s", request).isTrue();
+    assertThat(stream.hasNext()).isFalse();
+    return whole;
   }
 
   @Test
