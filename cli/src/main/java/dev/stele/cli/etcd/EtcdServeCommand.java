@@ -54,12 +54,12 @@ public final class EtcdServeCommand extends CliCommand {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    if (terminal().environment().containsKey("NOTIFY_SOCKET")) {
-      // etcd's units count a JVM's exit code 143 as a failure.
-      Signals.handle("TERM", Signals.handler(() -> System.exit(ExitCode.OK)));
-    }
-    LoadedConfig loaded = prepare(terminal(), arguments);
     EtcdFlags flags = new EtcdFlags(arguments, terminal().environment(), terminal().directory());
+    // etcd ends by the signal itself. Its supervisors count a JVM's 143 or 130 as a failure.
+    Object stop = Signals.handler(() -> System.exit(ExitCode.OK));
+    Signals.handle("TERM", stop);
+    Signals.handle("INT", stop);
+    LoadedConfig loaded = prepare(terminal(), arguments);
     GuessedMember guess = new GuessedMember(flags, new EtcdFlagSettings(flags, terminal()));
     WorkerThread.named("stele-etcd-member").newThread(() -> exitIfWrong(guess)).start();
     return ServerCommand.run(loaded);
@@ -87,7 +87,7 @@ public final class EtcdServeCommand extends CliCommand {
     EtcdFlagSettings settings = new EtcdFlagSettings(flags, terminal);
     RestoredDirectory restored = new RestoredDirectory(terminal, settings);
     if (restored.exists()) {
-      restored.importData(flags.isOn("without-users"));
+      restored.importData(flags.isOn("without-users"), flags.isOn("force-new-cluster"));
     }
     Path directory = settings.memberDirectory();
     new ForcedCluster(terminal, settings).prepare(flags.isOn("force-new-cluster"));

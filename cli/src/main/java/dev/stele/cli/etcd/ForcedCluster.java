@@ -62,10 +62,17 @@ final class ForcedCluster {
     return saved.nodes().contains(settings.peerUrl().node(saved.id()));
   }
 
+  /** Until its first election, a restored member has only the members that it was restored with. */
+  private boolean isAlone(Path data) throws IOException {
+    return DataRecovery.isNewlyRestored(data)
+        ? EtcdMember.read(member).nodes().size() == 1
+        : DataRecovery.isAlone(data);
+  }
+
   private void recover() throws IOException {
     Path data = EtcdMember.dataDirectory(member);
     // The flag tends to stay in a manifest, and must not start an epoch at each restart.
-    if (DataRecovery.isAlone(data) && EtcdMember.isIntact(member) && hasSameUrl()) {
+    if (EtcdMember.isIntact(member) && isAlone(data) && hasSameUrl()) {
       terminal.note("--force-new-cluster has no effect on the only member: remove the flag");
       return;
     }

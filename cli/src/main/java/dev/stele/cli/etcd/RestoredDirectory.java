@@ -18,21 +18,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.UUID;
-import java.util.regex.Pattern;
 
 /**
  * Imports the data directory that {@code etcdutl snapshot restore} has created, so that restore
  * runbooks work unchanged. Any other directory of etcd is refused: its database may lag its WAL.
  */
 final class RestoredDirectory {
-  /** In the JSON of etcd's Raft snapshot, which has the members in every version since 3.0. */
-  private static final Pattern PEER_URL =
-      Pattern.compile("\\\\\"peerURLs\\\\\":\\[\\\\\"([^\\\\]+)");
-
-  private static final Pattern MEMBER_ID = Pattern.compile("/0/members/([0-9a-f]+)");
-
-  private static final int RAFT_SNAPSHOT_MAX_BYTES = 1 << 20;
-
   private final Terminal terminal;
   private final EtcdFlagSettings settings;
   private final Path member;
@@ -51,8 +42,11 @@ final class RestoredDirectory {
 
   /**
    * Creates the node's data, and moves etcd's files aside. A crash leaves them for the next start.
+   *
+   * @param isAlone whether this member drops the others that the restore has named
    */
-  void importData(boolean acceptsNoUsers) throws IOException, InterruptedException {
+  void importData(boolean acceptsNoUsers, boolean isAlone)
+      throws IOException, InterruptedException {
     if (EtcdMember.hasData(member)) {
       throw EtcdFlags.invalid(
           "data-dir",
@@ -73,7 +67,8 @@ final class RestoredDirectory {
       try (FactProgress progress = new FactProgress(terminal);
           EtcdSnapshotReader database =
               EtcdSnapshotReader.openDatabase(file, member, progress.ofEtcdSnapshot())) {
-        hasPermissions = restore(database, progress, acceptsNoUsers).authMode().isPresent();
+        hasPermissions =
+            restore(database, progress, acceptsNoUsers, isAlone).authMode().isPresent();
       }
     }
     Path aside = member.resolve("imported");
@@ -98,10 +93,10 @@ final class RestoredDirectory {
   }
 
   private Restored restore(
-      EtcdSnapshotReader database, FactProgress progress, boolean acceptsNoUsers)
+      EtcdSnapshotReader database, FactProgress progress, boolean acceptsNoUsers, boolean isAlone)
       throws IOException, InterruptedException {
-    String raft = raftSnapshot(database.consistentIndex());
-    List<PeerUrl> members = members(raft, database.consistentIndex());
+    RestoredMembers restored = RestoredMembers.read(member, database.consistentIndex());
+    List<PeerUrl> members = members(restored, isAlone);
     if (database.isAuthEnabled()) {
       throw EtcdFlags.invalid(
           "data-dir",
@@ -111,50 +106,33 @@ final class RestoredDirectory {
     SnapshotImport.checkUsers(terminal, database, acceptsNoUsers);
     // Every member must derive the same ids from its own copy. etcd's ids depend on
     // --initial-cluster-token, which tells two restores of one file apart.
-    List<String> ids =
-        MEMBER_ID.matcher(raft).results().map(it -> it.group(1)).distinct().sorted().toList();
     String seed =
         members.size() == 1
             ? UUID.randomUUID().toString()
-            : "restored at " + database.revision() + " with " + members + " as " + ids;
+            : "restored at " + database.revision() + " with " + members + " as " + restored.ids();
     UUID cluster = UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
     long keys = SnapshotImport.checkLimits(database, progress);
     progress.close();
     SnapshotImport.noteOmissions(terminal, database);
-    PeerUrl own = settings.peerUrl();
-    EtcdMember self = EtcdMember.founder(own, members.size() == 1 ? List.of(own) : members, seed);
+    EtcdMember self = EtcdMember.founder(settings.peerUrl(), members, seed);
     StoreConfig config = settings.loadForRestore(self);
     self.write(member);
     DatabaseFacts facts = new DatabaseFacts(database, SnapshotImport.facts(database, cluster));
     return new RestoreWithProgress(terminal).run(facts, keys, settings.revisionScale(), config);
   }
 
-  /** A restore writes one log entry for each member in term 1, and a Raft snapshot after them. */
-  private String raftSnapshot(long consistentIndex) throws IOException {
-    Path raft = snap.resolve(String.format(Locale.ROOT, "%016x-%016x.snap", 1, consistentIndex));
-    return Files.exists(raft) && Files.size(raft) <= RAFT_SNAPSHOT_MAX_BYTES
-        ? Files.readString(raft, StandardCharsets.ISO_8859_1)
-        : "";
-  }
-
-  private List<PeerUrl> members(String text, long consistentIndex) {
+  private List<PeerUrl> members(RestoredMembers restored, boolean isAlone) {
     List<PeerUrl> members =
-        PEER_URL
-            .matcher(text)
-            .results()
-            .map(it -> it.group(1))
-            .distinct()
-            .sorted()
-            .map(url -> settings.peerUrl("data-dir", url))
-            .toList();
-    if (members.isEmpty() || members.size() != consistentIndex) {
-      throw EtcdFlags.invalid(
-          "data-dir",
-          "has data on which etcd has run, and Stele cannot read its log: run 'etcdctl snapshot"
-              + " save', then 'etcdutl snapshot restore' into a new directory");
-    }
+        restored.peerUrls().stream().map(url -> settings.peerUrl("data-dir", url)).toList();
     // Runbooks for one member restore it with the default URL.
-    if (members.size() > 1 && !members.contains(settings.peerUrl())) {
+    if (members.size() == 1) {
+      return List.of(settings.peerUrl());
+    }
+    if (isAlone) {
+      terminal.note("--force-new-cluster: forming a cluster of one instead of " + members);
+      return List.of(settings.peerUrl());
+    }
+    if (!members.contains(settings.peerUrl())) {
       throw EtcdFlags.invalid(
           "initial-advertise-peer-urls", "must be one of the restored members " + members);
     }

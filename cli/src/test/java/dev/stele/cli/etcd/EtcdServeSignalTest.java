@@ -15,13 +15,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** etcd's systemd units count the exit code 143 as a failure. */
+/** etcd's supervisors count the exit code 143 as a failure. */
 @Tag("integration")
 final class EtcdServeSignalTest {
   @TempDir Path directory;
 
   @Test
-  void sigtermUnderSystemdExitsWithZeroWhileTheMemberWaitsForItsPeers() throws Exception {
+  void sigtermExitsWithZeroWhileTheMemberWaitsForItsPeers() throws Exception {
     int port = FreePorts.findRow(7);
     String own = "http://127.0.0.1:" + port;
     String client = "http://127.0.0.1:" + (port + 6);
@@ -47,7 +47,7 @@ final class EtcdServeSignalTest {
                 "--api-port-offset=2")
             .redirectErrorStream(true)
             .redirectOutput(log.toFile());
-    builder.environment().put("NOTIFY_SOCKET", directory.resolve("notify").toString());
+    builder.environment().remove("NOTIFY_SOCKET");
     builder.environment().put("STELE_CLUSTER_SECRET", "sixteen-characters-or-more");
 
     try (ServerSocket silentPeer =

@@ -63,6 +63,14 @@ public final class DataRecovery {
     return StoppedLog.nodes(DataParts.RAFT.in(directory)).size() == 1;
   }
 
+  /** Whether {@code directory} was restored, and its node has had no leader since. */
+  public static boolean isNewlyRestored(Path directory) throws IOException {
+    Path raft = DataParts.RAFT.in(directory);
+    return Marker.RESTORED_TERM.exists(raft)
+        && !Marker.EPOCH.exists(raft)
+        && StoppedLog.nodes(raft).isEmpty();
+  }
+
   /**
    * Creates {@code file}, which appears only when it is complete. Blocks on disk I/O.
    *
