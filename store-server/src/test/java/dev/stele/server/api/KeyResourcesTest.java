@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.api.RawHttp.Response;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -84,6 +85,23 @@ final class KeyResourcesTest {
         .doesNotContain("desired/q", "replicas");
     assertThat(send("DELETE", "desired/p/?prefix", "").body()).contains("\"deleted\":2");
     assertThat(get("?prefix").body()).contains("desired/q").doesNotContain("p/a");
+  }
+
+  @Test
+  void etcdKeysWorkInPathsRangesAndFolders() {
+    for (int level = 2; level <= 4; level++) {
+      node.decide(new RaiseFeatureLevel(level));
+    }
+    assertThat(send("PUT", "/v1/kv//app/host?raw", "db1").status()).isEqualTo(200);
+    assertThat(get("etcd:/app/host?raw").body()).isEqualTo("db1");
+    assertThat(get("/v1/facts/list?prefix=/&delimiter=/").body()).contains("stele-etcd/=/=app/\"");
+    desire("a", 1);
+    assertThat(get("/v1/facts/list?range.from=/a&range.to=/b").body())
+        .contains("=host")
+        .doesNotContain("desired/a");
+    assertThat(get("/v1/facts/list?range.from=/&range.to=z").body()).contains("desired/a");
+    assertThat(send("DELETE", "/v1/kv//?prefix", "").body()).contains("write etcd:/");
+    assertThat(send("DELETE", "etcd:/?prefix", "").body()).contains("\"deleted\":1");
   }
 
   @Test

@@ -13,6 +13,7 @@ import com.google.protobuf.MessageOrBuilder;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.server.api.grpc.parse.BodyTypes;
 import dev.stele.server.api.json.Scalars.BadValue;
+import dev.stele.server.api.text.Values;
 import dev.stele.server.core.model.KindNames;
 import java.io.IOException;
 import java.nio.CharBuffer;
@@ -32,9 +33,25 @@ final class JsonBodies {
 
   /** The kind of the key beside a body. */
   static String kindOf(MessageOrBuilder message) {
+    return kindOf(keyOf(message));
+  }
+
+  static String kindOf(String key) {
+    return key.substring(0, Math.max(0, key.indexOf('/')));
+  }
+
+  static String keyOf(MessageOrBuilder message) {
     FieldDescriptor key = message.getDescriptorForType().findFieldByName("key");
-    String text = ((ByteString) message.getField(key)).toStringUtf8();
-    return text.substring(0, Math.max(0, text.indexOf('/')));
+    return ((ByteString) message.getField(key)).toStringUtf8();
+  }
+
+  /** Translates the keys in a role's rules. */
+  static ByteString withStoredRules(String key, ByteString body, String path) {
+    try {
+      return Values.withStoredRules(key, body);
+    } catch (IllegalArgumentException e) {
+      throw FieldPaths.invalid(path, "has a rule that " + e.getMessage());
+    }
   }
 
   /** The bytes that the JSON value {@code json} stands for, as a body of {@code kind}. */

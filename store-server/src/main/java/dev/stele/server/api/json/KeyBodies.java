@@ -8,6 +8,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.proto.v1.ConfigDocument;
 import dev.stele.proto.v1.Fact;
 import dev.stele.server.api.grpc.parse.BodyTypes;
+import dev.stele.server.api.text.Values;
 import dev.stele.server.request.RefusedException;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -28,7 +29,7 @@ final class KeyBodies {
 
   /** The bytes to store. As in {@link JsonBodies}, they never depend on the kind's policy. */
   static ByteString read(KeyRequest request, byte[] sent) {
-    String kind = kindOf(request.key());
+    String kind = JsonBodies.kindOf(request.key());
     String given = request.head().header("content-type").orElse("");
     String type = Ascii.toLowerCase(given.split(";", 2)[0].strip());
     boolean isRaw = request.flag("raw") || !(type.equals(JSON) || UNSPECIFIED.contains(type));
@@ -37,18 +38,15 @@ final class KeyBodies {
       JsonBodies.refuseIfNeeded(kind, "body");
     }
     if (isRaw && kind.equals(CONFIG)) {
-      return ConfigDocument.newBuilder()
-          .setContentType(UNSPECIFIED.contains(type) ? "" : given)
-          .setDocument(bytes)
-          .build()
-          .toByteString();
+      return Values.toBody(request.key(), bytes, UNSPECIFIED.contains(type) ? "" : given);
     }
     try {
       if (BodyTypes.prototype(kind).isPresent()) {
         return message(kind, sent);
       }
       Optional<CharBuffer> json = isRaw ? Optional.empty() : JsonBodies.asJson(bytes);
-      return json.isPresent() ? JsonBodies.read(kind, json.get(), "body") : bytes;
+      ByteString body = json.isPresent() ? JsonBodies.read(kind, json.get(), "body") : bytes;
+      return JsonBodies.withStoredRules(request.key(), body, "body");
     } catch (IOException e) {
       throw new UncheckedIOException("cannot read JSON from memory", e);
     }
@@ -68,10 +66,6 @@ final class KeyBodies {
       throw new RefusedException(
           e.failure().reason(), e.failure().field(), e.failure().message() + hint);
     }
-  }
-
-  private static String kindOf(String key) {
-    return key.substring(0, Math.max(0, key.indexOf('/')));
   }
 
   /** The type is never the stored one, which could make a browser run the body. */

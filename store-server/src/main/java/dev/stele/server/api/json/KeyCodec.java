@@ -107,7 +107,7 @@ final class KeyCodec implements JsonCodec {
 
   /** The error for a call that succeeded. */
   private Optional<Reply> failure(Message response) {
-    String key = FieldPaths.shortened(request.key());
+    String key = FieldPaths.shortened(request.givenKey());
     if ((response instanceof GetResponse get && !get.hasFact())
         || (response instanceof DeleteResponse delete
             && delete.getDeleted() == 0

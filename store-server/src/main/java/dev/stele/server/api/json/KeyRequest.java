@@ -6,6 +6,7 @@ import com.google.common.collect.ImmutableSet;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.stele.server.api.grpc.parse.RequestFields;
+import dev.stele.server.api.text.KeyText;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.http.RequestHead;
 import java.time.Duration;
@@ -35,8 +36,12 @@ record KeyRequest(RequestHead head) {
   /** A proxy that compresses makes a tag weak, and a shell removes its quotes. */
   private static final Pattern TAG = Pattern.compile("(?:W/)?(\"?)([0-9]{1,18})\\1");
 
-  /** The key, or the prefix. */
+  /** The key, or the prefix, in its stored form. */
   String key() {
+    return KeyText.stored(givenKey());
+  }
+
+  String givenKey() {
     return head.path().substring(PATH.length());
   }
 
@@ -148,7 +153,7 @@ record KeyRequest(RequestHead head) {
             throw FieldPaths.invalid(name, "is given twice: in the query, and as a header");
           }
         });
-    fields.put(isPrefix() ? "prefix" : "key", List.of(key()));
+    fields.put(isPrefix() ? "prefix" : "key", List.of(givenKey()));
     return QueryReader.read(prototype, fields);
   }
 

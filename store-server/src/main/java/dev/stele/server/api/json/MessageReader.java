@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.exc.StreamConstraintsException;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
 import com.google.protobuf.Message;
@@ -121,11 +122,13 @@ public final class MessageReader {
     }
     if (bodyField != null) {
       String path = FieldPaths.child(path(), bodyField.getJsonName());
-      message.setField(bodyField, JsonBodies.read(JsonBodies.kindOf(message), body, path));
+      ByteString bytes = JsonBodies.read(JsonBodies.kindOf(message), body, path);
+      message.setField(
+          bodyField, JsonBodies.withStoredRules(JsonBodies.keyOf(message), bytes, path));
     } else if (message instanceof PutRequest.Builder || message instanceof Operation.Put.Builder) {
       JsonBodies.refuseIfNeeded(JsonBodies.kindOf(message), FieldPaths.child(path(), "body"));
     }
-    return message.build();
+    return KeyFields.build(message);
   }
 
   /** Adds {@code field} to {@code seen}, unless it or another field of its oneof is there. */

@@ -109,6 +109,6 @@ final class QueryReader {
 
   private Message build() {
     inner.forEach((field, reader) -> message.setField(field, reader.build()));
-    return message.build();
+    return KeyFields.build(message);
   }
 }

@@ -51,7 +51,7 @@ final class Scalars {
         case STRING -> unicode(text);
         case BYTES ->
             form(field) == JsonForm.JSON_FORM_TEXT
-                ? ByteString.copyFromUtf8(unicode(text))
+                ? KeyFields.parse(field, unicode(text))
                 : bytes(field, text);
         case BOOL -> bool(field, text);
         case ENUM -> constant(field, text);
