@@ -75,7 +75,7 @@ public final class JwtVerifier {
         return Optional.of("has an RSA key of fewer than " + RSA_MIN_BITS + " bits: leave it out");
       }
       return Optional.empty();
-    } catch (ParseException | IllegalArgumentException e) {
+    } catch (ParseException | RuntimeException e) {
       return Optional.of("is not a JSON Web Key (JWK)");
     }
   }
@@ -107,7 +107,7 @@ public final class JwtVerifier {
       Map<String, Object> members = members(text);
       Optional<String> type = unsupportedType(members);
       return type.isPresent() ? type : restriction(JWK.parse(members));
-    } catch (ParseException | IllegalArgumentException e) {
+    } catch (ParseException | RuntimeException e) {
       return Optional.of("is not a JWK");
     }
   }
@@ -149,12 +149,17 @@ public final class JwtVerifier {
     try {
       jwt = SignedJWT.parse(token.text());
       claims = jwt.getJWTClaimsSet();
-    } catch (ParseException | IllegalArgumentException e) {
-      return new Invalid("the token has two dots but is not a signed JWT");
+    } catch (ParseException | RuntimeException e) {
+      // The parser also throws unchecked exceptions, such as for the JSON value null.
+      return new Invalid(
+          "the token has two dots but is not a signed JWT", "", !permissions.ignoresJwts());
     }
     JWSAlgorithm algorithm = jwt.getHeader().getAlgorithm();
     if (!algorithm.equals(JWSAlgorithm.ES256) && !algorithm.equals(JWSAlgorithm.RS256)) {
-      return new Invalid("a JWT is signed with " + shown(algorithm) + ", not with ES256 or RS256");
+      return new Invalid(
+          "a JWT is signed with " + shown(algorithm) + ", not with ES256 or RS256",
+          "",
+          !permissions.ignoresJwts());
     }
     Optional<JwtIssuer> issuer = permissions.issuer(String.valueOf(claims.getIssuer()));
     if (issuer.isEmpty()) {
@@ -184,7 +189,7 @@ public final class JwtVerifier {
       }
       JWK key = JWK.parse(members);
       return isSignedWith(key, jwt) ? Optional.of(key) : Optional.empty();
-    } catch (ParseException | JOSEException | IllegalArgumentException e) {
+    } catch (ParseException | JOSEException | RuntimeException e) {
       return Optional.empty();
     }
   }
@@ -230,7 +235,7 @@ public final class JwtVerifier {
     }
     Optional<String> wrongTime = wrongTime(claims, now);
     if (wrongTime.isPresent()) {
-      return new Invalid("the JWT of " + name + " " + wrongTime.get(), name);
+      return new Invalid("the JWT of " + name + " " + wrongTime.get(), name, true);
     }
     Optional<List<String>> groups = groups(issuer, claims);
     if (groups.isEmpty()) {
@@ -325,8 +330,14 @@ public final class JwtVerifier {
   /**
    * @param why for the node's log
    * @param whose the caller or issuer that the token belongs to; empty if that is not known
+   * @param isFinal whether no issuer could make it valid, so that its rejection needs no quorum
+   *     check
    */
-  public record Invalid(String why, String whose) implements Verdict {
+  public record Invalid(String why, String whose, boolean isFinal) implements Verdict {
+    public Invalid(String why, String whose) {
+      this(why, whose, false);
+    }
+
     public Invalid(String why) {
       this(why, "");
     }

@@ -157,7 +157,8 @@ final class JwtVerifierTest {
             new Invalid(
                 "the JWT of jwt:corp/alice is valid from 2026-01-02T03:04:05Z on, but this node's time is"
                     + " 2026-01-02T03:03:00Z",
-                "jwt:corp/alice"));
+                "jwt:corp/alice",
+                true));
     Instant end = NOW.plus(Duration.ofHours(1));
     assertThat(verify(jwt, end.plusSeconds(59))).isInstanceOf(Valid.class);
     assertThat(verify(jwt, end.plusSeconds(60)))
@@ -165,7 +166,8 @@ final class JwtVerifierTest {
             new Invalid(
                 "the JWT of jwt:corp/alice expired at 2026-01-02T04:04:05Z, but this node's time is"
                     + " 2026-01-02T04:05:00Z",
-                "jwt:corp/alice"));
+                "jwt:corp/alice",
+                true));
     assertBad(
         signed(claims().notBeforeTime(Date.from(NOW.plusSeconds(61)))),
         "is valid from 2026-01-02T03:05:06Z");

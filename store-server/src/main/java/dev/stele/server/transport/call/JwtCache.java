@@ -3,13 +3,16 @@ package dev.stele.server.transport.call;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Permissions.JwtIssuer;
 import dev.stele.server.request.JwtVerifier.Valid;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Recently used JWTs whose signatures have been verified, by their SHA-256. It keeps only those of
- * one revision of the permissions, so that it retains no replaced issuer. Thread-safe.
+ * Recently used JWTs whose signatures have been verified, by their SHA-256. An entry holds for as
+ * long as its issuer is unchanged. Denials and roles are checked at each call. Thread-safe.
  */
 final class JwtCache {
   /** Holds about 10,000 JWTs without groups. */
@@ -20,37 +23,35 @@ final class JwtCache {
 
   private static final int ENTRY_BYTES = 256;
 
-  private final long maxBytes;
-  private volatile @Nullable Generation latest;
+  private final Cache<String, Valid> jwts;
 
-  private record Generation(long authRevision, Cache<String, Valid> jwts) {}
+  /** By {@code iss}. The entries share these, because their weight does not include the keys. */
+  private final Map<String, Optional<JwtIssuer>> issuers = new HashMap<>();
 
   JwtCache(long maxBytes) {
-    this.maxBytes = maxBytes;
+    jwts = CacheBuilder.newBuilder().maximumWeight(maxBytes).weigher(JwtCache::weight).build();
   }
 
-  /** Empty unless the JWT was verified at this revision, and has not expired. */
-  Optional<Valid> get(String sha256, long authRevision, long nowMillis) {
-    Generation known = latest;
-    if (known == null || known.authRevision() != authRevision) {
-      return Optional.empty();
-    }
-    Valid valid = known.jwts().getIfPresent(sha256);
-    return valid != null && nowMillis < valid.expiresAtMillis()
-        ? Optional.of(valid)
-        : Optional.empty();
+  /**
+   * Empty unless the JWT was verified with an issuer of {@code permissions}, and has not expired.
+   */
+  Optional<Valid> get(String sha256, Permissions permissions, long nowMillis) {
+    return Optional.ofNullable(jwts.getIfPresent(sha256))
+        .filter(
+            valid ->
+                nowMillis < valid.expiresAtMillis()
+                    && valid.issuer().equals(permissions.issuer(valid.iss())));
   }
 
-  synchronized void put(String sha256, long authRevision, Valid valid) {
-    Generation known = latest;
-    if (known == null || known.authRevision() != authRevision) {
-      known =
-          new Generation(
-              authRevision,
-              CacheBuilder.newBuilder().maximumWeight(maxBytes).weigher(JwtCache::weight).build());
-      latest = known;
+  /** Adds a JWT that was verified with {@code permissions}, and drops those of replaced issuers. */
+  synchronized void put(String sha256, Permissions permissions, Valid valid) {
+    if (issuers
+        .entrySet()
+        .removeIf(each -> !each.getValue().equals(permissions.issuer(each.getKey())))) {
+      jwts.asMap().values().removeIf(old -> !issuers.containsKey(old.iss()));
     }
-    known.jwts().put(sha256, valid);
+    Optional<JwtIssuer> shared = issuers.computeIfAbsent(valid.iss(), iss -> valid.issuer());
+    jwts.put(sha256, new Valid(valid.caller(), valid.expiresAtMillis(), valid.iss(), shared));
   }
 
   private static int weight(String sha256, Valid valid) {

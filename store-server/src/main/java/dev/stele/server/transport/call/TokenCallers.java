@@ -139,7 +139,9 @@ public final class TokenCallers {
     if (!token.isJwt()) {
       return evaluate(token) instanceof Valid valid ? Optional.of(valid) : Optional.empty();
     }
-    return jwts.get(token.sha256(), store.meta().authRevision(), clock.millis());
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      return jwts.get(token.sha256(), snapshot.permissions(), clock.millis());
+    }
   }
 
   private CompletableFuture<Check> check(
@@ -177,14 +179,13 @@ public final class TokenCallers {
         return evaluate(token.sha256(), permissions);
       }
       // Another call with this JWT may have been ahead in the queue.
-      Optional<Valid> cached =
-          jwts.get(token.sha256(), snapshot.meta().authRevision(), clock.millis());
+      Optional<Valid> cached = jwts.get(token.sha256(), permissions, clock.millis());
       if (cached.isPresent()) {
         return cached.get();
       }
       Verdict verdict = JwtVerifier.verify(token, permissions, clock.instant());
       if (verdict instanceof Valid valid) {
-        jwts.put(token.sha256(), snapshot.meta().authRevision(), valid);
+        jwts.put(token.sha256(), permissions, valid);
       }
       return verdict;
     }
@@ -221,6 +222,9 @@ public final class TokenCallers {
       Executor thread) {
     if (first.verdict() instanceof Valid valid) {
       return CompletableFuture.completedFuture(new Known(token, valid));
+    }
+    if (first.verdict() instanceof Invalid invalid && invalid.isFinal()) {
+      return CompletableFuture.completedFuture(refused(from, invalid));
     }
     return readIndex
         .linearizable(deadlineNanos)
