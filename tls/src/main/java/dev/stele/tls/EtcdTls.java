@@ -202,7 +202,7 @@ public final class EtcdTls implements ServerTls {
   }
 
   /** The caller of a certificate without a URI. */
-  static CertificateName name(X509Certificate certificate) {
+  public static CertificateName name(X509Certificate certificate) {
     return new CertificateName(
         commonName(certificate)
             .map(name -> SCHEME + name)

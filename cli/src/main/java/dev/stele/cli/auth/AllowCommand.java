@@ -43,6 +43,5 @@ public final class AllowCommand extends DenialSubcommand {
           subject.lines().get(0) + " is not denied" + other.map(text -> "; " + text).orElse(""),
           "NAME");
     }
-    other.ifPresent(this::warn);
   }
 }

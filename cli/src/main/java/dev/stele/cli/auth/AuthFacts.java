@@ -2,21 +2,31 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
+import dev.stele.client.ClusterStatus;
 import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.ListOptions;
+import dev.stele.client.NodeStatus;
 import dev.stele.client.Operation;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.FactKind;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.model.FeatureLevels;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletionException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -46,7 +56,20 @@ final class AuthFacts {
   private final Map<String, Long> revisions = new TreeMap<>();
   private final Map<String, List<String>> changed = new TreeMap<>();
   private final Map<String, String> authors = new TreeMap<>();
+  private final SortedMap<String, List<String>> original = new TreeMap<>();
+  private final Set<String> nodes = new TreeSet<>();
   private final int featureLevel;
+
+  /**
+   * What the command asks for. It is checked even if the facts need no change, as in a second run.
+   */
+  final Set<Assignment> granted = new LinkedHashSet<>();
+
+  final Set<Assignment> revoked = new LinkedHashSet<>();
+  final Set<String> rechecked = new LinkedHashSet<>();
+
+  /** One role of one name in a grant. */
+  record Assignment(String name, String role) {}
 
   AuthFacts(Collection<Fact<List<String>>> facts, int featureLevel) {
     this.featureLevel = featureLevel;
@@ -55,6 +78,52 @@ final class AuthFacts {
       revisions.put(fact.key().name(), fact.modRevision());
       authors.put(fact.key().name(), fact.by());
     }
+    original.putAll(lines);
+  }
+
+  /** Reads them from the cluster. There are none below the feature level of permissions. */
+  static AuthFacts read(StoreClient client) {
+    int level = FeatureLevels.PERMISSIONS;
+    List<NodeStatus> members = List.of();
+    try {
+      ClusterStatus status = client.cluster().status().join();
+      level = status.featureLevel();
+      members = status.nodes();
+    } catch (CompletionException failed) {
+      // Reading the permissions is refused next, with the more relevant message.
+      if (!(failed.getCause() instanceof ForbiddenException)) {
+        throw failed;
+      }
+    }
+    List<Fact<List<String>>> all = new ArrayList<>();
+    if (level < FeatureLevels.PERMISSIONS) {
+      return new AuthFacts(all, level);
+    }
+    client.facts().forEach(KIND, "", ListOptions.defaults(), all::add).join();
+    AuthFacts facts = new AuthFacts(all, level);
+    String cluster = client.cluster().whoAmI().join().cluster();
+    for (NodeStatus node : members) {
+      facts.nodes.add("spiffe://" + cluster + "/node/" + node.id());
+    }
+    return facts;
+  }
+
+  /** The facts without the changes. */
+  AuthFacts before() {
+    AuthFacts before = new AuthFacts(List.of(), featureLevel);
+    before.lines.putAll(original);
+    before.nodes.addAll(nodes);
+    return before;
+  }
+
+  /** The caller names of the cluster's nodes. */
+  Set<String> nodes() {
+    return nodes;
+  }
+
+  /** The names of the facts that are written or deleted. */
+  Set<String> changed() {
+    return changed.keySet();
   }
 
   int featureLevel() {

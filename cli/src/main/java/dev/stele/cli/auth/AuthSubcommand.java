@@ -4,10 +4,7 @@ package dev.stele.cli.auth;
 import dev.stele.cli.CliException;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.StoreOptions;
-import dev.stele.cli.output.Printable;
 import dev.stele.cli.server.ConfigOptions;
-import dev.stele.client.Fact;
-import dev.stele.client.ListOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Txn;
 import dev.stele.client.error.ForbiddenException;
@@ -15,8 +12,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.RefusedException;
 import dev.stele.server.core.model.FeatureLevels;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -59,27 +55,17 @@ abstract class AuthSubcommand extends StoreCommand {
 
   abstract int work(StoreClient client) throws Exception;
 
-  final void warn(String text) {
-    note(Printable.of(text));
-  }
-
   static AuthFacts read(StoreClient client) throws Exception {
-    int level = featureLevel(client);
-    if (level < FeatureLevels.PERMISSIONS) {
-      throw levelTooLow("permissions need", FeatureLevels.PERMISSIONS, level);
-    }
-    List<Fact<List<String>>> facts = new ArrayList<>();
-    await(client.facts().forEach(AuthFacts.KIND, "", ListOptions.defaults(), facts::add));
-    return new AuthFacts(facts, level);
-  }
-
-  private static int featureLevel(StoreClient client) throws Exception {
+    AuthFacts facts;
     try {
-      return await(client.cluster().status()).featureLevel();
-    } catch (ForbiddenException refused) {
-      // Reading the permissions is refused next, with the more relevant message.
-      return FeatureLevels.PERMISSIONS;
+      facts = AuthFacts.read(client);
+    } catch (CompletionException failed) {
+      throw failed.getCause() instanceof Exception cause ? cause : failed;
     }
+    if (facts.featureLevel() < FeatureLevels.PERMISSIONS) {
+      throw levelTooLow("permissions need", FeatureLevels.PERMISSIONS, facts.featureLevel());
+    }
+    return facts;
   }
 
   static CliException levelTooLow(String what, int needed, int level) {
@@ -98,7 +84,7 @@ abstract class AuthSubcommand extends StoreCommand {
    * Reads the facts, applies {@code change}, and writes the changes. Retries from the start if
    * another client changed the same facts in the meantime.
    */
-  static <R> R change(StoreClient client, Function<AuthFacts, R> change) throws Exception {
+  static <R> R edit(StoreClient client, Function<AuthFacts, R> change) throws Exception {
     for (int tries = 0; tries < TRIES; tries++) {
       AuthFacts facts = read(client);
       R result = change.apply(facts);

@@ -10,7 +10,7 @@ import java.util.Optional;
 import picocli.CommandLine.Parameters;
 
 /** The base class of the two denial commands. */
-abstract class DenialSubcommand extends AuthSubcommand {
+abstract class DenialSubcommand extends AccessChangeCommand {
   @Parameters(
       paramLabel = Subject.LABEL,
       description =
@@ -33,6 +33,11 @@ abstract class DenialSubcommand extends AuthSubcommand {
                     "NAME", "cannot deny " + found.name() + ": it is your own identity");
               }
               change(facts, found);
+              if (found.others() > 0) {
+                warn(
+                    who
+                        + " also has certificates with other keys, which are not affected; pass each in its own file");
+              }
               return found;
             });
     String line = subject.lines().get(0);
@@ -43,7 +48,8 @@ abstract class DenialSubcommand extends AuthSubcommand {
                 + ", and every other certificate with its key"
             : "";
     return show(
-        Json.object().put("subject", line).put("denied", denies()).put("name", subject.name()),
+        reported(
+            Json.object().put("subject", line).put("denied", denies()).put("name", subject.name())),
         Printable.of(line + (denies() ? " is denied" : " is no longer denied") + whose));
   }
 

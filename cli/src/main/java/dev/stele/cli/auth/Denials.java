@@ -42,6 +42,10 @@ final class Denials {
       return isHash ? "" : subject.replaceFirst(" issued before \\d+$", "");
     }
 
+    boolean isOfCertificate() {
+      return fact.startsWith(OF);
+    }
+
     boolean isOfRemovedNode() {
       return fact.startsWith(REMOVED_NODE);
     }
@@ -80,6 +84,7 @@ final class Denials {
   }
 
   void add(Subject subject) {
+    of(subject).forEach(denial -> facts.rechecked.add(denial.fact()));
     for (String line : subject.lines()) {
       if (!has(line)) {
         facts.put(fact(subject, line), List.of(line));

@@ -20,10 +20,5 @@ public final class DenyCommand extends DenialSubcommand {
   @Override
   void change(AuthFacts facts, Subject subject) {
     new Denials(facts).add(subject);
-    String name = subject.name();
-    if (name.startsWith(CallerNames.TOKEN)
-        && !facts.has(AuthFacts.TOKEN + name.substring(CallerNames.TOKEN.length()))) {
-      warn(name + " does not exist; 'stele auth token list' shows the tokens");
-    }
   }
 }

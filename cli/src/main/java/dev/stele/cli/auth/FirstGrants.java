@@ -16,7 +16,7 @@ public final class FirstGrants {
   /** Lets the relays that match {@code names} follow the cluster, and forward every write. */
   public static void makeForRelays(StoreClient client, String names) throws Exception {
     boolean unused =
-        AuthSubcommand.change(
+        AuthSubcommand.edit(
             client,
             facts -> {
               if (!facts.has(AuthFacts.ROLE + RELAY_WRITES)) {
@@ -37,7 +37,7 @@ public final class FirstGrants {
   public static void make(StoreClient client, String admin, String reader, boolean restored)
       throws Exception {
     boolean unused =
-        AuthSubcommand.change(
+        AuthSubcommand.edit(
             client,
             facts -> {
               Grants grants = new Grants(facts);

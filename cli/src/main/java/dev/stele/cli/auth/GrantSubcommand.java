@@ -13,7 +13,7 @@ import java.util.TreeSet;
 import picocli.CommandLine.Parameters;
 
 /** The base class of the two grant commands. */
-abstract class GrantSubcommand extends AuthSubcommand {
+abstract class GrantSubcommand extends AccessChangeCommand {
   @Parameters(
       index = "0",
       paramLabel = "ROLE[,ROLE…]",
@@ -47,7 +47,7 @@ abstract class GrantSubcommand extends AuthSubcommand {
               return all;
             });
     return show(
-        Json.object().set("changes", Json.array(outcomes, Outcome::json)),
+        reported(Json.object().set("changes", Json.array(outcomes, Outcome::json))),
         () -> outcomes.forEach(outcome -> print(Printable.of(outcome.text()))));
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
+import dev.stele.cli.auth.AuthFacts.Assignment;
 import dev.stele.server.core.model.Limits;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -28,6 +29,7 @@ final class Grants {
 
   /** Gives {@code name} the role. Returns whether it is new. */
   boolean give(String role, String name) {
+    facts.granted.add(new Assignment(name, role));
     if (!places(role, name).isEmpty()) {
       return false;
     }
@@ -61,6 +63,7 @@ final class Grants {
    * it had the role under exactly this name.
    */
   boolean take(String role, String name) {
+    facts.revoked.add(new Assignment(name, role));
     List<String> places = places(role, name);
     for (String place : places) {
       List<String> lines = facts.lines(place);

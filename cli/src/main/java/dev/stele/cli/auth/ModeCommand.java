@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
           + " counts stop growing."
     },
     footer = {"  stele auth mode", "  stele auth mode observe", "  stele auth mode enforce"})
-public final class ModeCommand extends AuthSubcommand {
+public final class ModeCommand extends AccessChangeCommand {
   @Parameters(paramLabel = "MODE", arity = "0..1", description = "${COMPLETION-CANDIDATES}")
   private @Nullable Mode mode;
 
@@ -62,7 +62,7 @@ public final class ModeCommand extends AuthSubcommand {
     Mode now = wanted == null ? before : set(client, wanted);
     ObjectNode document = Json.object().put("mode", now.toString());
     observed.forEach(document.putObject("observedCalls")::put);
-    return show(document, now.toString());
+    return show(reported(document), now.toString());
   }
 
   /** How many calls the nodes have served though no role allows them; only nodes with some. */
@@ -99,6 +99,7 @@ public final class ModeCommand extends AuthSubcommand {
               if (old != wanted) {
                 facts.put(AuthFacts.MODE, List.of(wanted.toString()));
               }
+              facts.rechecked.add(AuthFacts.MODE);
               return old;
             });
     if (before == Mode.OPEN && wanted == Mode.ENFORCE) {

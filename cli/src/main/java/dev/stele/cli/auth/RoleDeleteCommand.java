@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
     header = "Delete a role.",
     description = "Its callers keep only the rights of their other roles.",
     footer = "  stele auth role delete deploy")
-public final class RoleDeleteCommand extends AuthSubcommand {
+public final class RoleDeleteCommand extends AccessChangeCommand {
   @Parameters(paramLabel = "ROLE", description = "The role's name, such as deploy.")
   private String role = "";
 
@@ -46,7 +46,7 @@ public final class RoleDeleteCommand extends AuthSubcommand {
               return names.size();
             });
     return show(
-        Json.object().put("role", role).put("callers", callers),
+        reported(Json.object().put("role", role).put("callers", callers)),
         "role " + role + " deleted; " + callers + " callers had it");
   }
 }

@@ -13,6 +13,7 @@ import dev.stele.client.error.SteleException;
 import dev.stele.server.core.auth.Tenant;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -35,7 +36,7 @@ import picocli.CommandLine.Parameters;
       "  stele auth role set read 'read /' 'read cluster'",
       "  stele auth role set deploy 'read desired/' 'write desired/prod/'"
     })
-public final class RoleSetCommand extends AuthSubcommand {
+public final class RoleSetCommand extends AccessChangeCommand {
   @Parameters(index = "0", paramLabel = "ROLE", description = "The role's name, such as deploy.")
   private String role = "";
 
@@ -51,22 +52,22 @@ public final class RoleSetCommand extends AuthSubcommand {
             facts -> {
               boolean absent = !facts.has(AuthFacts.ROLE + role);
               facts.put(AuthFacts.ROLE + role, stored);
+              if (role.equals(AuthFacts.BACKUP)) {
+                warn(OWN_BACKUP);
+              }
+              if (AccessView.isValid(AuthFacts.ROLE + role, stored)) {
+                rules.forEach(rule -> doubt(client, facts, rule).ifPresent(this::warn));
+              }
               return absent;
             });
-    if (role.equals(AuthFacts.BACKUP)) {
-      warn(OWN_BACKUP);
-    }
-    for (String rule : rules) {
-      doubt(client, rule).ifPresent(this::warn);
-    }
-    return show(json(role, rules), "role " + role + (isNew ? " created" : " changed"));
+    return show(reported(json(role, rules)), "role " + role + (isNew ? " created" : " changed"));
   }
 
   /** Why the valid {@code rule} probably covers less than its author thinks. */
-  private static Optional<String> doubt(StoreClient client, String rule) throws Exception {
+  private static Optional<String> doubt(StoreClient client, AuthFacts facts, String rule) {
     String target = EtcdRules.encode(rule).substring(rule.indexOf(' ') + 1);
     if (target.startsWith(Tenant.TARGET)) {
-      return read(client).has(Tenant.PATH + target.substring(Tenant.TARGET.length()))
+      return facts.has(Tenant.PATH + target.substring(Tenant.TARGET.length()))
           ? Optional.empty()
           : Optional.of(
               "'" + rule + "' names a tenant that does not exist; see 'stele tenant list'");
@@ -77,14 +78,15 @@ public final class RoleSetCommand extends AuthSubcommand {
     boolean isPrefix = target.endsWith("/");
     Selector below = Selector.prefix(isPrefix ? target : target + "/");
     try {
-      Page<byte[]> page = await(client.facts().raw().list(below, ListOptions.defaults().limit(1)));
+      Page<byte[]> page = client.facts().raw().list(below, ListOptions.defaults().limit(1)).join();
       return isPrefix || page.facts().isEmpty()
           ? Optional.empty()
           : Optional.of(
               "'" + rule + "' covers this one key; '" + rule + "/' covers the keys below it");
-    } catch (SteleException failed) {
+    } catch (CompletionException failed) {
       // The role is set even if this hint fails.
-      return failed.reason() == Reason.UNKNOWN_KIND
+      return failed.getCause() instanceof SteleException refused
+              && refused.reason() == Reason.UNKNOWN_KIND
           ? Optional.of("'" + rule + "' names a kind that does not exist; see 'stele kind list'")
           : Optional.empty();
     }

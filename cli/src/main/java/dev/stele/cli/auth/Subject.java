@@ -7,6 +7,7 @@ import dev.stele.cli.Terminal;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.EtcdTls;
 import dev.stele.tls.PemFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,13 +21,14 @@ import java.util.Optional;
  * @param name of the caller; for a certificate, the name in it
  * @param certificate SHA-256 of the certificate; empty if the argument is a name
  * @param publicKey SHA-256 of its public key; empty if the argument is a name
+ * @param others how many certificates of callers with other keys the file has
  */
-record Subject(String name, String certificate, String publicKey) {
+record Subject(String name, String certificate, String publicKey, long others) {
   static final String LABEL = "NAME|FILE.crt";
 
   /** The caller with this full name, whatever credential it presents. */
   static Subject named(String name) {
-    return new Subject(name, "", "");
+    return new Subject(name, "", "", 0);
   }
 
   /** The certificate that {@code argument} names. Empty if it is the name of a caller. */
@@ -41,20 +43,26 @@ record Subject(String name, String certificate, String publicKey) {
     }
     Path file =
         FileArguments.readable(terminal, LABEL, Path.of(argument), FileArguments.SMALL_BYTES);
-    X509Certificate first = PemFiles.certificates(file).get(0);
-    Optional<CertificateName> name = CertificateName.of(first);
-    if (name.isEmpty() || first.getBasicConstraints() >= 0) {
+    List<X509Certificate> all = PemFiles.certificates(file);
+    X509Certificate first = all.get(0);
+    if (first.getBasicConstraints() >= 0) {
       throw CliException.badInput(
           LABEL,
           "the first certificate in "
               + argument
-              + " is not a client or node certificate; to distrust a CA, remove it from tls.ca");
+              + " is not a client or node certificate; to distrust a CA, remove it from tls.ca, tls.client-ca or etcd.client-ca");
     }
     return Optional.of(
         new Subject(
-            name.get().uri(),
+            CertificateName.of(first).orElseGet(() -> EtcdTls.name(first)).uri(),
             CertificateName.fingerprint(first),
-            CertificateName.keyFingerprint(first)));
+            CertificateName.keyFingerprint(first),
+            all.stream()
+                .filter(
+                    other ->
+                        other.getBasicConstraints() < 0
+                            && !other.getPublicKey().equals(first.getPublicKey()))
+                .count()));
   }
 
   boolean isCertificate() {

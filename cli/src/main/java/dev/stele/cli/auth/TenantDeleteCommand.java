@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
@@ -18,28 +18,17 @@ import picocli.CommandLine.Parameters;
     header = "Delete a tenant, and keep its keys.",
     description = "Its quotas end, and rules that name it no longer allow anything.",
     footer = "  stele tenant delete acme")
-public final class TenantDeleteCommand extends AuthSubcommand {
+public final class TenantDeleteCommand extends AccessChangeCommand {
   @Parameters(paramLabel = "TENANT", description = "The tenant's name, such as acme.")
   private String tenant = "";
 
   @Override
   int work(StoreClient client) throws Exception {
-    List<String> roles = change(client, this::delete);
-    if (!roles.isEmpty()) {
-      warn(
-          "these roles still name the tenant, and would cover a new one of that name: "
-              + String.join(", ", roles));
-    }
-    if (isJson()) {
-      print(Json.object().put("name", tenant));
-    } else {
-      print("tenant " + tenant + " deleted; its keys are kept");
-    }
-    return ExitCode.OK;
+    ObjectNode result = change(client, this::delete);
+    return show(reported(result), "tenant " + tenant + " deleted; its keys are kept");
   }
 
-  /** Returns the roles that name the tenant. */
-  private List<String> delete(AuthFacts facts) {
+  private ObjectNode delete(AuthFacts facts) {
     if (!facts.has(Tenant.PATH + tenant)) {
       throw new CliException(
           Reason.NOT_FOUND,
@@ -47,12 +36,19 @@ public final class TenantDeleteCommand extends AuthSubcommand {
           "TENANT");
     }
     facts.put(Tenant.PATH + tenant, List.of());
-    return facts.below(AuthFacts.ROLE).entrySet().stream()
-        .filter(
-            role ->
-                role.getValue().stream()
-                    .anyMatch(rule -> rule.endsWith(" " + Tenant.TARGET + tenant)))
-        .map(Map.Entry::getKey)
-        .toList();
+    List<String> roles =
+        facts.below(AuthFacts.ROLE).entrySet().stream()
+            .filter(
+                role ->
+                    role.getValue().stream()
+                        .anyMatch(rule -> rule.endsWith(" " + Tenant.TARGET + tenant)))
+            .map(Map.Entry::getKey)
+            .toList();
+    if (!roles.isEmpty()) {
+      warn(
+          "these roles still name the tenant, and would cover a new one of that name: "
+              + String.join(", ", roles));
+    }
+    return Json.object().put("name", tenant);
   }
 }

@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.client.StoreClient;
 import dev.stele.client.TenantInfo;
 import dev.stele.client.error.Reason;
@@ -34,7 +33,7 @@ import picocli.CommandLine.Parameters;
       "  stele tenant set acme --max-facts 1000 --etcd-prefix /acme/",
       "  stele tenant set acme --max-bytes 512MiB --max-writes 200 --max-facts none"
     })
-public final class TenantSetCommand extends AuthSubcommand {
+public final class TenantSetCommand extends AccessChangeCommand {
   private static final String NONE = "none";
   private static final Pattern NUMBER = Pattern.compile("(\\d{1,18})B?|(\\d{1,8})([KMG])iB");
 
@@ -138,7 +137,7 @@ public final class TenantSetCommand extends AuthSubcommand {
     for (Quota quota : Quota.STORED) {
       usage.add(TenantCommands.cell(now, quota) + " " + quota.word());
       if (now.usage().get(quota.word()) > now.limits().getOrDefault(quota.word(), Long.MAX_VALUE)) {
-        warn(
+        note(
             "tenant "
                 + tenant
                 + " is already over its quota of "
@@ -146,12 +145,9 @@ public final class TenantSetCommand extends AuthSubcommand {
                 + "; nothing is deleted, but it cannot grow");
       }
     }
-    if (isJson()) {
-      print(TenantCommands.json(now));
-    } else {
-      print("tenant " + tenant + (isNew ? " created: " : " changed: ") + String.join(", ", usage));
-    }
-    return ExitCode.OK;
+    return show(
+        reported(TenantCommands.json(now)),
+        "tenant " + tenant + (isNew ? " created: " : " changed: ") + String.join(", ", usage));
   }
 
   /** Returns whether the tenant is new. */

@@ -30,7 +30,7 @@ public final class TokenDeleteCommand extends TokenSubcommand {
               return had;
             });
     return show(
-        Json.object().put("name", caller()),
+        reported(Json.object().put("name", caller())),
         caller()
             + " is deleted"
             + (roles.isEmpty() ? "" : ", with its roles: " + String.join(", ", roles)));

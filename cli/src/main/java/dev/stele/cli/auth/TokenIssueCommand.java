@@ -38,6 +38,9 @@ abstract class TokenIssueCommand extends TokenSubcommand {
               + " by you.")
   private @Nullable Path out;
 
+  /** When the token that this one replaces ends; empty if none stays valid. */
+  private Optional<Instant> previousUntil = Optional.empty();
+
   @Override
   protected final void prepare() {
     if (life != null && life.isZero()) {
@@ -63,7 +66,7 @@ abstract class TokenIssueCommand extends TokenSubcommand {
     Path file = terminal().resolve(out);
     storeAndWrite(client, stored, now, token, file);
     return show(
-        json(until).put("file", file.toString()),
+        report(until).put("file", file.toString()),
         "wrote the token for " + caller() + " to " + file + ", valid " + end(until));
   }
 
@@ -112,6 +115,8 @@ abstract class TokenIssueCommand extends TokenSubcommand {
               List<String> before = facts.lines(name);
               List<Stored> all =
                   new ArrayList<>(kept(facts, before.stream().map(Stored::read).toList(), now));
+              previousUntil =
+                  all.stream().findFirst().flatMap(Stored::untilMillis).map(Instant::ofEpochMilli);
               all.add(stored);
               facts.put(name, all.stream().map(Stored::line).toList());
               return true;
@@ -122,8 +127,9 @@ abstract class TokenIssueCommand extends TokenSubcommand {
   abstract List<Stored> kept(AuthFacts facts, List<Stored> before, Instant now);
 
   private void printToken(Token token, Optional<Instant> until) {
+    ObjectNode result = report(until);
     if (isJson()) {
-      print(json(until).put("token", token.text()));
+      print(result.put("token", token.text()));
       return;
     }
     print(token.text());
@@ -131,10 +137,18 @@ abstract class TokenIssueCommand extends TokenSubcommand {
     note("this token is shown only once; it identifies " + caller() + ", valid " + end(until));
   }
 
-  private ObjectNode json(Optional<Instant> until) {
+  private ObjectNode report(Optional<Instant> until) {
     ObjectNode node = Json.object().put("name", caller());
     until.ifPresent(end -> node.put("until", end.toString()));
-    return node;
+    previousUntil.ifPresent(
+        end -> {
+          node.put("previousUntil", end.toString());
+          note(
+              "the previous token stays valid until "
+                  + end
+                  + "; if it has leaked, rotate with --keep 0s");
+        });
+    return reported(node);
   }
 
   private static String end(Optional<Instant> until) {

@@ -37,6 +37,12 @@ public final class TokenRotateCommand extends TokenIssueCommand {
               + ", so the new one needs an expiry too");
     }
     Stored ending = last.endingBy(now.plus(keep).toEpochMilli());
+    long endMillis = ending.untilMillis().orElseThrow();
+    if (!keep.isZero() && endMillis < now.plus(keep).toEpochMilli()) {
+      warn(
+          "--keep does not extend the previous token, which is valid only until "
+              + Instant.ofEpochMilli(endMillis));
+    }
     return ending.isValidAt(now.toEpochMilli()) ? List.of(ending) : List.of();
   }
 }

@@ -6,7 +6,7 @@ import dev.stele.client.error.Reason;
 import picocli.CommandLine.Parameters;
 
 /** What the commands have in common. */
-abstract class TokenSubcommand extends AuthSubcommand {
+abstract class TokenSubcommand extends AccessChangeCommand {
   @Parameters(paramLabel = "NAME", description = "The token's name, such as ci.")
   private String given = "";
 

@@ -210,6 +210,49 @@ final class AuthCommandsTest {
   }
 
   @Test
+  void strictTurnsAWarningIntoAnErrorThatChangesNothing() throws IOException {
+    did(NODE, "auth grant admin alice cn:bob 'cn:b*'");
+    did(NODE, "auth mode enforce --strict");
+    did(NODE, "auth token create ci --for 1h --strict");
+    Files.writeString(
+        folder.resolve("both.crt"),
+        Files.readString(folder.resolve("bob.crt"))
+            + Files.readString(folder.resolve("alice.crt")));
+    for (String row :
+        List.of(
+            "auth deny bob|cn:bob still has access",
+            "auth deny bob|cn:bob still has access",
+            "auth deny both.crt|certificates with other keys",
+            "auth revoke admin cn:bob|through cn:b*",
+            "auth grant admin token:cj|does not exist",
+            "auth token rotate ci --for 9d|does not extend",
+            "auth token rotate ci --for 9d|ends now instead of",
+            "auth role set r 'read tenant:x'|names a tenant")) {
+      String[] parts = row.split("[|]", 2);
+      long revision = node.revision();
+      refused("alice", parts[0] + " --strict", parts[1], "Nothing was changed");
+      assertThat(node.revision()).isEqualTo(revision);
+      Result result = run("alice", parts[0] + " -o json");
+      assertThat(result.code()).as(row).isZero();
+      assertThat(result.err()).contains("warning: ", parts[1]);
+      assertThat(result.out()).contains("\"warnings\":[", parts[1]);
+    }
+    Files.writeString(folder.resolve("empty.crt"), "");
+    refused("alice", "auth deny empty.crt", "contains no certificate");
+  }
+
+  @Test
+  void certificateCommandsReportWhatEndsEarlyOrStaysValid() {
+    String dir = "--dir=" + folder;
+    assertThat(cli.run("cert", "client", "dave", dir, "--days=9999", "--strict").code())
+        .isEqualTo(2);
+    assertThat(cli.run("cert", "client", "dave", dir, "--days=9999").err())
+        .contains("ends with its CA");
+    assertThat(cli.run("cert", "client", "dave", dir, "--replace").err())
+        .contains("stays valid", "stele auth deny key-sha256:");
+  }
+
+  @Test
   void aTokenIsShownOnceAndOnlyItsHashIsStored() throws IOException {
     did(NODE, "auth grant admin alice");
     Result made = run("alice", "auth token create ci --for 30d");

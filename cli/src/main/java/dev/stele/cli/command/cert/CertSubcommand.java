@@ -18,6 +18,7 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import picocli.CommandLine.Option;
 
 /** What the commands have in common. */
@@ -45,6 +46,20 @@ abstract class CertSubcommand extends CliCommand {
 
   final CertificateIssuer authority() throws CertificateProblem {
     return CertificateIssuer.read(file(AUTHORITY, ".crt"), file(AUTHORITY, ".key"));
+  }
+
+  /**
+   * The certificate that {@link #write} would replace; empty if its file is missing or unusable.
+   */
+  final Optional<X509Certificate> existing(String name) {
+    try {
+      Path file = file(name, ".crt");
+      return Files.isRegularFile(file)
+          ? Optional.of(PemFiles.certificates(file).get(0))
+          : Optional.empty();
+    } catch (CertificateProblem none) {
+      return Optional.empty();
+    }
   }
 
   private Path file(String name, String ending) {

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Printable;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import picocli.CommandLine.Option;
+
+/** The warnings of a command that changes access, and its option {@code --strict}. */
+public final class AccessWarnings {
+  /** A role can have thousands of callers. */
+  static final int SHOWN_MAX = 20;
+
+  @Option(
+      names = "--strict",
+      description = "Fail and change nothing if there is a warning about access.")
+  private boolean strict;
+
+  private final Set<String> warnings = new LinkedHashSet<>();
+
+  /**
+   * Replaces the warnings. Call it before the change is written.
+   *
+   * @throws CliException if there is one, with {@code --strict}
+   */
+  public void check(List<String> found) {
+    warnings.clear();
+    warnings.addAll(found.subList(0, Math.min(found.size(), SHOWN_MAX)));
+    if (found.size() > SHOWN_MAX) {
+      warnings.add("and " + (found.size() - SHOWN_MAX) + " more");
+    }
+    if (strict && !warnings.isEmpty()) {
+      throw CliException.badInput("--strict", String.join("; ", warnings))
+          .withAdvice(
+              "Nothing was changed. If this is intended, run the command without --strict.");
+    }
+  }
+
+  /** Prints the warnings on standard error, once the change is written. */
+  public void print(Terminal terminal) {
+    for (String warning : warnings) {
+      terminal.note("warning: " + Printable.of(warning));
+    }
+  }
+
+  /** Prints the warnings, and adds them to {@code result} if there are any. */
+  public ObjectNode report(Terminal terminal, ObjectNode result) {
+    if (!warnings.isEmpty()) {
+      print(terminal);
+      warnings.forEach(result.putArray("warnings")::add);
+    }
+    return result;
+  }
+}
