@@ -31,6 +31,7 @@ public final class DiskSpaceGuard {
   private final Ticker ticker;
   private final Map<String, Report> reports = new ConcurrentHashMap<>();
   private volatile Optional<String> obstacle = Optional.empty();
+  private volatile List<String> blockingVoters = List.of();
 
   /**
    * @param alarms this node's own
@@ -59,6 +60,12 @@ public final class DiskSpaceGuard {
             .map(id -> new Voter(id, disk(reports.get(id))))
             .toList();
     obstacle = QuorumSpace.obstacle(new Voter(selfId, Disk.FINE), others);
+    blockingVoters = obstacle.isPresent() ? QuorumSpace.low(others) : List.of();
+  }
+
+  /** The other voters whose disks are low, if that leaves no quorum with space. */
+  public List<String> blockingVoters() {
+    return blockingVoters;
   }
 
   /** A node that has never reported counts as a voter. */
@@ -132,12 +139,7 @@ public final class DiskSpaceGuard {
       if (self.disk() == Disk.LOW) {
         return Optional.of("the disk of " + self.id() + " (the leader) is low on space");
       }
-      List<String> low =
-          others.stream()
-              .filter(voter -> voter.disk() == Disk.LOW)
-              .map(Voter::id)
-              .sorted()
-              .toList();
+      List<String> low = low(others);
       long fine = 1 + countFine(others);
       // If no disk is low, the quorum itself is missing, and the proposal will fail for that
       // reason.
@@ -151,6 +153,14 @@ public final class DiskSpaceGuard {
               String.join(" and of ", low),
               fine,
               1 + others.size()));
+    }
+
+    private static List<String> low(List<Voter> voters) {
+      return voters.stream()
+          .filter(voter -> voter.disk() == Disk.LOW)
+          .map(Voter::id)
+          .sorted()
+          .toList();
     }
 
     private static long countFine(List<Voter> voters) {

@@ -3,7 +3,9 @@ package dev.stele.server.api;
 
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
+import dev.stele.server.diagnostics.EtcdHealthPage;
 import dev.stele.server.memory.MemoryBudget;
+import dev.stele.server.peer.ClusterAlarms;
 import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.peer.PeerProbe;
 import dev.stele.server.port.Network;
@@ -71,6 +73,7 @@ public final class ApiServer implements AutoCloseable {
   private final AppliedMetrics appliedMetrics;
   private int port;
   private final HttpSites sites;
+  private final EtcdHealthPage etcdHealth;
   private final RpcTable served;
   private final List<Rpc> etcdServices;
   private final ScheduledFuture<?> timer;
@@ -106,6 +109,7 @@ public final class ApiServer implements AutoCloseable {
     HttpRuntime runtime =
         new HttpRuntime(
             settings, services.runtime, checks, network, context.selfId(), requests.readers());
+    etcdHealth = new EtcdHealthPage(context, services.statuses.alarms());
     sites = new HttpSites(requests, readiness, loops, connections, runtime);
     settings.etcd().ifPresent(own -> services.etcd.get().advertise(own.advertise()));
     PeerMonitor peers = new PeerMonitor(context, services.statuses, requests.disks());
@@ -199,6 +203,14 @@ public final class ApiServer implements AutoCloseable {
     return readiness;
   }
 
+  ClusterAlarms alarms() {
+    return services.statuses.alarms();
+  }
+
+  public EtcdHealthPage etcdHealth() {
+    return etcdHealth;
+  }
+
   /** Asks all nodes for the hashes of their states. */
   public PeerStateHashes stateHashes() {
     return services.statuses;
@@ -216,7 +228,7 @@ public final class ApiServer implements AutoCloseable {
    * @throws IOException when the address cannot be bound
    */
   public int listenForEtcd(String host, int etcdPort, boolean isPlaintext) throws IOException {
-    return sites.etcd(host, etcdPort, isPlaintext, etcdServices);
+    return sites.etcd(host, etcdPort, isPlaintext, etcdServices, etcdHealth);
   }
 
   /** Opens the JSON listener in the same way as the etcd listener. */

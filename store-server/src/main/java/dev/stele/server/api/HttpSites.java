@@ -14,6 +14,7 @@ import dev.stele.server.transport.WebSettings;
 import dev.stele.server.transport.call.Rpc;
 import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.http.HttpRuntime;
+import dev.stele.server.transport.http.Route;
 import dev.stele.server.transport.http.Site;
 import dev.stele.server.transport.http.SiteListener;
 import dev.stele.tls.HostResolver;
@@ -62,10 +63,11 @@ final class HttpSites {
   }
 
   /** Opens the etcd listener, and returns its port. */
-  int etcd(String host, int port, boolean isPlaintext, List<Rpc> rpcs) throws IOException {
+  int etcd(String host, int port, boolean isPlaintext, List<Rpc> rpcs, Route.Resource health)
+      throws IOException {
     // All its addresses share one site, which has the metrics page.
     if (etcdSite == null) {
-      etcdSite = EtcdGateway.site(rpcs, context, readiness::obstacle, requests.readers());
+      etcdSite = EtcdGateway.site(rpcs, context, readiness::obstacle, health, requests.readers());
     }
     return isPlaintext
         ? listen("etcd", host, port, etcdSite, connections.plaintextAcceptor("etcd"))

@@ -397,6 +397,7 @@ final class NodeStarter {
                     PartSettings.http(config, config.http()),
                     context,
                     api.readiness(),
+                    api.etcdHealth(),
                     metrics.registry(),
                     options.network()));
     opened.first(http::close);

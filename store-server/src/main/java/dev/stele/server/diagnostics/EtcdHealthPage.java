@@ -3,6 +3,7 @@ package dev.stele.server.diagnostics;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.peer.ClusterAlarms;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.request.ServerContext;
@@ -20,12 +21,14 @@ public final class EtcdHealthPage implements Route.Resource {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private final ServerContext context;
+  private final ClusterAlarms alarms;
 
   /** Any caller may request it, so concurrent probes share one quorum check. */
   private @Nullable CompletableFuture<Reply> probe;
 
-  public EtcdHealthPage(ServerContext context) {
+  public EtcdHealthPage(ServerContext context, ClusterAlarms alarms) {
     this.context = context;
+    this.alarms = alarms;
   }
 
   /**
@@ -33,17 +36,27 @@ public final class EtcdHealthPage implements Route.Resource {
    * is needed: a restart would provide neither.
    */
   @Override
-  public synchronized CompletableFuture<Reply> get(RequestHead head) {
+  public CompletableFuture<Reply> get(RequestHead head) {
     if (context.alarms().isRaised(Alarm.CORRUPT)) {
       return CompletableFuture.completedFuture(health("ALARM CORRUPT"));
     }
     if (head.query().getOrDefault("serializable", List.of()).contains("true")) {
       return CompletableFuture.completedFuture(health(""));
     }
-    if ((context.alarms().isRaised(Alarm.DISK_LOW) || context.alarms().isRaised(Alarm.ETCD_QUOTA))
-        && !head.query().getOrDefault("exclude", List.of()).contains("NOSPACE")) {
-      return CompletableFuture.completedFuture(health("ALARM NOSPACE"));
-    }
+    boolean needsSpace = !head.query().getOrDefault("exclude", List.of()).contains("NOSPACE");
+    return alarms
+        .lastKnown()
+        .thenCombine(
+            probe(),
+            (raised, probed) -> {
+              if (!raised.corrupt().isEmpty()) {
+                return health("ALARM CORRUPT");
+              }
+              return needsSpace && !raised.noSpace().isEmpty() ? health("ALARM NOSPACE") : probed;
+            });
+  }
+
+  private synchronized CompletableFuture<Reply> probe() {
     Optional<String> problem = context.leadership().health().problem();
     if (problem.isPresent()) {
       return CompletableFuture.completedFuture(health(problem.get()));

@@ -121,6 +121,7 @@ public final class HttpListener implements AutoCloseable {
       HttpSettings settings,
       ServerContext context,
       Readiness readiness,
+      EtcdHealthPage health,
       PrometheusMeterRegistry metrics,
       Network network) {
     Executor lane = network.lane(context.selfId(), Optional::empty);
@@ -130,7 +131,7 @@ public final class HttpListener implements AutoCloseable {
             "/version",
             new GuardedPage(context, settings.hosts(), scraper, () -> version(context)),
             "/health",
-            new EtcdHealthPage(context),
+            health,
             "/livez",
             Route.Resource.of(Reply.text(200, "ok")),
             "/readyz",
@@ -147,9 +148,10 @@ public final class HttpListener implements AutoCloseable {
       HttpSettings settings,
       ServerContext context,
       Readiness readiness,
+      EtcdHealthPage health,
       PrometheusMeterRegistry metrics)
       throws IOException {
-    return start(settings, context, readiness, metrics, Network.REAL);
+    return start(settings, context, readiness, health, metrics, Network.REAL);
   }
 
   /** Starts to listen over a {@code network} that lets tests pause nodes. */
@@ -157,11 +159,12 @@ public final class HttpListener implements AutoCloseable {
       HttpSettings settings,
       ServerContext context,
       Readiness readiness,
+      EtcdHealthPage health,
       PrometheusMeterRegistry metrics,
       Network network)
       throws IOException {
     HttpListener started = new HttpListener(context.selfId(), context.tls());
-    started.addPages(settings, context, readiness, metrics, network);
+    started.addPages(settings, context, readiness, health, metrics, network);
     try {
       started.listen(settings);
     } catch (IOException e) {

@@ -20,6 +20,7 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Readiness;
+import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.call.PeerClient;
@@ -28,7 +29,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 
 /** Reads the status and the state's hash of every node, this one and the others. */
@@ -36,23 +36,22 @@ public final class NodeStatusReader implements PeerStateHashes {
   private final ServerContext context;
   private final PeerClient peers;
   private final Readiness readiness;
-  private final Executor readers;
+  private final RequestLayer requests;
   private final ApiSettings settings;
+  private final ClusterAlarms alarms;
 
-  /**
-   * @param readers threads that may wait for the disk
-   */
   public NodeStatusReader(
-      ServerContext context,
-      PeerClient peers,
-      Readiness readiness,
-      Executor readers,
-      ApiSettings settings) {
-    this.context = context;
+      RequestLayer requests, PeerClient peers, Readiness readiness, ApiSettings settings) {
+    this.requests = requests;
+    this.context = requests.context();
     this.peers = peers;
     this.readiness = readiness;
-    this.readers = readers;
     this.settings = settings;
+    alarms = new ClusterAlarms(requests, peers);
+  }
+
+  public ClusterAlarms alarms() {
+    return alarms;
   }
 
   /** The status of {@code node}; never completes exceptionally. */
@@ -122,7 +121,7 @@ public final class NodeStatusReader implements PeerStateHashes {
     CompletableFuture<CallResult<NodeResponse>> answer = new CompletableFuture<>();
     try {
       // The size of the store may have to be read from the disk.
-      readers.execute(() -> complete(answer));
+      requests.readers().execute(() -> complete(answer));
     } catch (RejectedExecutionException e) {
       answer.complete(
           new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are queued")));
@@ -141,6 +140,7 @@ public final class NodeStatusReader implements PeerStateHashes {
 
   /** This node's status. May block on the disk. */
   public NodeResponse own() {
+    requests.quota().updateAlarm();
     Leadership.Standing standing = context.leadership().standing();
     Optional<String> obstacle = readiness.obstacle();
     long applied;
@@ -193,6 +193,7 @@ public final class NodeStatusReader implements PeerStateHashes {
     return response
         .setLeaderPriority(context.membership().leaderPriority())
         .setAccess(RelayFeed.access(context))
+        .addAllBlockingVoters(requests.disks().blockingVoters())
         .setStatus(status)
         .setCommitIndex(Math.max(0, standing.commitIndex()))
         .build();

@@ -287,6 +287,7 @@ final class CallRightsTest {
             new HttpListener.HttpSettings("127.0.0.1", 0, false, List.of("listed.test"), false),
             node.context,
             new Readiness(node.context),
+            node.server().etcdHealth(),
             new PrometheusMeterRegistry(PrometheusConfig.DEFAULT))) {
       for (String path : List.of("/metrics", "/version")) {
         for (String host : List.of("localhost:1", "127.0.0.1", "[::1]:1", "Listed.test:1")) {

@@ -60,7 +60,11 @@ final class HttpEndpointTest {
     readiness = new Readiness(node.context);
     endpoint =
         HttpListener.start(
-            new HttpSettings("127.0.0.1", 0, false), node.context, readiness, metrics);
+            new HttpSettings("127.0.0.1", 0, false),
+            node.context,
+            readiness,
+            node.server().etcdHealth(),
+            metrics);
   }
 
   @AfterEach
@@ -278,6 +282,7 @@ final class HttpEndpointTest {
                     new HttpSettings("127.0.0.1", endpoint.port(), false),
                     node.context,
                     readiness,
+                    node.server().etcdHealth(),
                     metrics))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("Address already in use");

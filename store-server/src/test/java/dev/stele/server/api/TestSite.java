@@ -22,7 +22,9 @@ final class TestSite {
 
   /** Serves {@code rpcs} by gRPC, and by JSON at /get, /put and /watch. */
   static int open(TestNode node, List<Rpc> rpcs) throws IOException {
-    Site etcd = EtcdGateway.site(List.of(), node.context, Optional::empty, Runnable::run);
+    Site etcd =
+        EtcdGateway.site(
+            List.of(), node.context, Optional::empty, node.server().etcdHealth(), Runnable::run);
     Routes routes =
         etcd.routes()
             .post("/get", new Route.Rpc(FactsGrpc.getGetMethod()))

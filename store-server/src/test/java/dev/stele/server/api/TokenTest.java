@@ -346,6 +346,7 @@ final class TokenTest {
             new HttpSettings("127.0.0.1", 0, true),
             node.context,
             new Readiness(node.context),
+            node.server().etcdHealth(),
             metrics)) {
       String at = "https://127.0.0.1:" + pages.port();
       assertThat(get(client, at + "/metrics", TOKEN).statusCode()).isEqualTo(200);
@@ -359,6 +360,7 @@ final class TokenTest {
             new HttpSettings("127.0.0.1", 0, false),
             node.context,
             new Readiness(node.context),
+            node.server().etcdHealth(),
             metrics)) {
       String at = "http://127.0.0.1:" + pages.port();
       assertThat(get(client, at + "/version", TOKEN).body()).contains("rotate this one");

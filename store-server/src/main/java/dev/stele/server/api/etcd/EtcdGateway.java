@@ -12,7 +12,6 @@ import dev.stele.proto.etcd.LockGrpc;
 import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.proto.etcd.WatchGrpc;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.diagnostics.EtcdHealthPage;
 import dev.stele.server.diagnostics.GuardedPage;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.request.ServerContext;
@@ -33,11 +32,9 @@ import java.util.function.Supplier;
 public final class EtcdGateway {
 
   private final Routes routes = new Routes();
-  private final ServerContext context;
   private final Supplier<Optional<String>> obstacle;
 
-  private EtcdGateway(ServerContext context, Supplier<Optional<String>> obstacle) {
-    this.context = context;
+  private EtcdGateway(Supplier<Optional<String>> obstacle) {
     this.obstacle = obstacle;
   }
 
@@ -50,11 +47,12 @@ public final class EtcdGateway {
       List<Rpc> rpcs,
       ServerContext context,
       Supplier<Optional<String>> obstacle,
+      Route.Resource health,
       Executor readers) {
-    EtcdGateway gateway = new EtcdGateway(context, obstacle);
+    EtcdGateway gateway = new EtcdGateway(obstacle);
     gateway.addCalls();
     gateway.addUserCalls();
-    gateway.addPages();
+    gateway.addPages(health);
     if (context.meters() instanceof PrometheusMeterRegistry registry) {
       EtcdMetricsPage metrics = new EtcdMetricsPage(registry, context.ticker());
       gateway.routes.get("/metrics", GuardedPage.atEtcd(context, readers, metrics::scrape));
@@ -128,7 +126,7 @@ public final class EtcdGateway {
     routes.post("/v3/" + path, route).post("/v3beta/" + path, route);
   }
 
-  private void addPages() {
+  private void addPages(Route.Resource health) {
     String versions =
         JsonNodeFactory.instance
             .objectNode()
@@ -139,7 +137,7 @@ public final class EtcdGateway {
     Route.Resource ready = head -> CompletableFuture.completedFuture(ready());
     routes
         .get("/version", Route.Resource.of(Reply.json(200, Bytes.utf8(versions))))
-        .get("/health", new EtcdHealthPage(context))
+        .get("/health", health)
         .get("/livez", Route.Resource.of(Reply.text(200, "ok")))
         .get("/readyz", ready);
   }

@@ -13,17 +13,14 @@ import dev.stele.proto.etcd.MoveLeaderRequest;
 import dev.stele.proto.etcd.MoveLeaderResponse;
 import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.proto.etcd.StatusResponse;
-import dev.stele.proto.peer.v1.NodeResponse;
-import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.admission.StoreQuota;
-import dev.stele.server.common.SingleFlight;
 import dev.stele.server.core.command.EtcdRefusal;
 import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.peer.NodeStatusReader;
-import dev.stele.server.port.Alarm;
+import dev.stele.server.peer.ClusterAlarms;
+import dev.stele.server.peer.ClusterAlarms.Raised;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.StateStore;
@@ -35,9 +32,7 @@ import dev.stele.server.request.LeaderCall.Repeat;
 import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
-import dev.stele.server.transport.call.PeerClient.PeerAnswer;
 import io.grpc.Status;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -49,24 +44,21 @@ final class EtcdMaintenance {
   private final RequestLayer requests;
   private final ServerContext context;
   private final EtcdHeaders headers;
-  private final NodeStatusReader statuses;
+  private final ClusterAlarms alarms;
   private final StoreQuota quota;
   private final EtcdLeader.Operation<MoveLeaderRequest, MoveLeaderResponse> transfers;
-
-  /** Concurrent Alarm calls share one query of all nodes. */
-  private final SingleFlight<List<AlarmMember>> raised = new SingleFlight<>(this::askNodes);
 
   EtcdMaintenance(
       RequestLayer requests,
       EtcdHeaders headers,
       EtcdLeader leader,
-      NodeStatusReader statuses,
+      ClusterAlarms alarms,
       StoreQuota quota) {
     this.quota = quota;
     this.requests = requests;
     this.context = requests.context();
     this.headers = headers;
-    this.statuses = statuses;
+    this.alarms = alarms;
     transfers =
         leader.operation(
             "MoveLeader",
@@ -82,10 +74,13 @@ final class EtcdMaintenance {
   }
 
   CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
-    return requests.reads().read(call, LOCAL, this::status);
+    return alarms
+        .lastKnown()
+        .thenCompose(
+            raised -> requests.reads().read(call, LOCAL, snapshot -> status(snapshot, raised)));
   }
 
-  private StatusResponse status(StateStore.Snapshot snapshot) {
+  private StatusResponse status(StateStore.Snapshot snapshot, Raised raised) {
     Leadership.Standing standing = context.leadership().standing();
     Optional<String> leader = EtcdGate.leader(standing);
     long size = databaseBytes(snapshot.meta());
@@ -107,15 +102,14 @@ final class EtcdMaintenance {
       status.addErrors(EtcdError.NO_LEADER.failure().message());
     }
     // Controllers treat any error as a failed member, so only etcd's own alarms are listed.
-    quota.updateAlarm();
-    alarms(context.selfId(), context.alarms().raised().keySet().stream().map(Alarm::name))
+    members(raised)
         .forEach(
             it ->
                 status.addErrors("memberID:" + it.getMemberID() + " alarm:" + it.getAlarm() + " "));
     return status.build();
   }
 
-  /** Lists the alarms of the nodes that respond. */
+  /** As in etcd, listing the alarms needs a leader. */
   CompletableFuture<CallResult<AlarmResponse>> alarm(Call call, AlarmRequest request) {
     if (request.getAction() == AlarmRequest.AlarmAction.DEACTIVATE) {
       // An alarm clears with its cause. The response lists those that this call cleared: none.
@@ -128,62 +122,31 @@ final class EtcdMaintenance {
               Status.Code.UNIMPLEMENTED,
               "stele: alarms cannot be raised by hand"));
     }
-    AlarmType wanted = request.getAlarm();
-    return raised
-        .get()
+    return alarms
+        .current()
         .thenApply(
-            all -> {
-              AlarmResponse.Builder response =
-                  AlarmResponse.newBuilder().setHeader(headers.current());
-              all.stream()
-                  .filter(alarm -> wanted == AlarmType.NONE || alarm.getAlarm() == wanted)
-                  .forEach(response::addAlarms);
-              return new CallResult.Given<>(response.build());
-            });
+            raised ->
+                raised.isPresent()
+                    ? new CallResult.Given<>(list(raised.get(), request.getAlarm()))
+                    : new CallResult.Failed<>(EtcdError.NO_LEADER.failure()));
   }
 
-  private CompletableFuture<List<AlarmMember>> askNodes() {
-    quota.updateAlarm();
-    List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
-        context.nodes().stream().map(statuses::read).toList();
-    return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-        .thenApply(
-            all ->
-                asked.stream()
-                    .flatMap(answer -> answer.join().response().stream())
-                    .flatMap(node -> alarms(node.getStatus()))
-                    .toList());
+  private AlarmResponse list(Raised raised, AlarmType wanted) {
+    AlarmResponse.Builder response = AlarmResponse.newBuilder().setHeader(headers.current());
+    members(raised)
+        .filter(alarm -> wanted == AlarmType.NONE || alarm.getAlarm() == wanted)
+        .forEach(response::addAlarms);
+    return response.build();
   }
 
-  /** A peer clears its quota alarm a moment after this node. */
-  private Stream<AlarmMember> alarms(NodeStatus node) {
-    return alarms(
-        node.getId(),
-        node.getAlarmsList().stream()
-            .map(alarm -> alarm.getName())
-            .filter(name -> !name.equals(Alarm.ETCD_QUOTA.name()) || quota.isReached()));
+  private static Stream<AlarmMember> members(Raised raised) {
+    return Stream.concat(
+        raised.noSpace().stream().map(node -> member(node, AlarmType.NOSPACE)),
+        raised.corrupt().stream().map(node -> member(node, AlarmType.CORRUPT)));
   }
 
-  private static Stream<AlarmMember> alarms(String node, Stream<String> names) {
-    return names
-        .map(EtcdMaintenance::type)
-        .filter(type -> type != AlarmType.NONE)
-        .distinct()
-        .map(
-            type ->
-                AlarmMember.newBuilder()
-                    .setMemberID(EtcdHeaders.memberId(node))
-                    .setAlarm(type)
-                    .build());
-  }
-
-  private static AlarmType type(String alarm) {
-    if (alarm.equals(Alarm.DISK_LOW.name()) || alarm.equals(Alarm.ETCD_QUOTA.name())) {
-      return AlarmType.NOSPACE;
-    }
-    return alarm.equals(Alarm.CORRUPT.name()) || alarm.equals(Alarm.DISPUTED.name())
-        ? AlarmType.CORRUPT
-        : AlarmType.NONE;
+  private static AlarmMember member(String node, AlarmType type) {
+    return AlarmMember.newBuilder().setMemberID(EtcdHeaders.memberId(node)).setAlarm(type).build();
   }
 
   /** There is nothing to do: RocksDB reclaims space continuously. */

@@ -109,7 +109,7 @@ public final class EtcdServices {
             quota);
     large = new LargeResponses(requests);
     kv = new EtcdKv(requests, headers, writes, large);
-    maintenance = new EtcdMaintenance(requests, headers, leader, statuses, quota);
+    maintenance = new EtcdMaintenance(requests, headers, leader, statuses.alarms(), quota);
     snapshots = new EtcdSnapshots(requests, runtime, headers, settings.etcd());
     metrics = settings.etcd().map(any -> new EtcdMetrics(context, runtime.peers(), quota, timer));
     leases = new EtcdLeaseService(requests, leader, headers);

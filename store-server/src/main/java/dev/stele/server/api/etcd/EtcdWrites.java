@@ -14,6 +14,7 @@ import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.MalformedException;
+import dev.stele.server.port.Leadership;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.RequestLayer;
@@ -60,7 +61,11 @@ final class EtcdWrites {
     EtcdLimits limits =
         call.source().forwarded() ? EtcdLimits.inLog(context.store().meta()) : limits();
     EtcdTxn txn = EtcdRequests.parse(request, limits);
-    if (quota.isReached() && txn.footprint().addsData()) {
+    // Only the leader's quota applies. Unlike admission, etcd also refuses a put that shrinks a
+    // key.
+    if (quota.isReached()
+        && context.leadership().role() == Leadership.Role.LEADER
+        && txn.footprint().addsData()) {
       quota.updateAlarm();
       return CallResult.now(EtcdError.NO_SPACE.failure());
     }

@@ -6,6 +6,7 @@ import static dev.stele.server.api.etcd.EtcdStubs.put;
 import static dev.stele.server.api.etcd.EtcdStubs.refusal;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.util.concurrent.Futures;
 import dev.stele.proto.etcd.AlarmRequest;
 import dev.stele.proto.etcd.AlarmResponse;
 import dev.stele.proto.etcd.AlarmType;
@@ -226,7 +227,11 @@ final class EtcdClusterTest {
   }
 
   @Test
-  void manyAlarmCallsAtOnceAreAllServed() throws Exception {
+  void manyAlarmCallsAtOnceAreAllServed() {
+    despiteElections(EtcdClusterTest::listAlarmsConcurrently);
+  }
+
+  private static void listAlarmsConcurrently() {
     MaintenanceGrpc.MaintenanceFutureStub maintenance =
         MaintenanceGrpc.newFutureStub(nodes.get(0).maintenance().getChannel())
             .withDeadlineAfter(1, TimeUnit.MINUTES);
@@ -235,7 +240,7 @@ final class EtcdClusterTest {
       calls.add(maintenance.alarm(AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build()));
     }
     for (Future<AlarmResponse> call : calls) {
-      assertThat(call.get().getAlarmsList()).isEmpty();
+      assertThat(Futures.getUnchecked(call).getAlarmsList()).isEmpty();
     }
   }
 
@@ -245,11 +250,8 @@ final class EtcdClusterTest {
     AlarmRequest disarm =
         AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.DEACTIVATE).build();
 
-    assertThat(
-            maintenance
-                .alarm(AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build())
-                .getAlarmsList())
-        .isEmpty();
+    AlarmRequest list = AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build();
+    despiteElections(() -> assertThat(maintenance.alarm(list).getAlarmsList()).isEmpty());
     assertThat(maintenance.alarm(disarm).getAlarmsList()).isEmpty();
     AlarmRequest raise = disarm.toBuilder().setAction(AlarmRequest.AlarmAction.ACTIVATE).build();
     assertThat(refusal(() -> maintenance.alarm(raise))).startsWith("UNIMPLEMENTED stele: ");
