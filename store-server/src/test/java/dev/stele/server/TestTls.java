@@ -14,9 +14,12 @@ import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** An authority of a test's cluster, and the certificates of its nodes and clients. */
 public final class TestTls {
@@ -67,6 +70,14 @@ public final class TestTls {
 
   public NodeTls node(String id, Mode mode) throws Exception {
     return NodeTls.of(mode, TlsContext.ofNode(node(id), cluster, id, Clock.systemUTC()));
+  }
+
+  /** A node whose clock advances by one reload interval whenever it is read. */
+  public NodeTls nodeWithFastClock(String id) throws Exception {
+    AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
+    InstantSource fast = () -> now.updateAndGet(time -> time.plus(TlsContext.REFRESH_EVERY));
+    return NodeTls.of(
+        Mode.REQUIRE, TlsContext.ofNode(node(id), cluster, id, fast.withZone(ZoneOffset.UTC)));
   }
 
   public TlsFiles client(String name) throws IOException {

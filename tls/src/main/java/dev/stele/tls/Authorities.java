@@ -20,7 +20,9 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
@@ -28,15 +30,27 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The trusted CAs. The JDK validates certificates; this class explains its rejections.
+ * The trusted CAs. The JDK validates certificates. This class explains its rejections, and checks
+ * what it ignores: the validity and name constraints of the CAs themselves.
  *
- * @param source the files that the CAs were loaded from, for error messages
+ * @param graceUntil see {@link TlsPolicy#caGraceUntil}
+ * @param tolerated the first problem that was accepted only because of that grace period
  */
-record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustManager checks) {
-  static Authorities of(List<Path> files, List<X509Certificate> all) {
-    String source = files.stream().map(Path::toString).collect(Collectors.joining(" and "));
+record Authorities(
+    List<Path> files,
+    List<X509Certificate> all,
+    X509ExtendedTrustManager checks,
+    Instant graceUntil,
+    AtomicReference<@Nullable String> tolerated) {
+  static Authorities of(List<Path> files, FileContents contents, Instant graceUntil)
+      throws CertificateProblem {
+    List<X509Certificate> all = new ArrayList<>();
+    for (Path file : files) {
+      all.addAll(contents.certificates(file));
+    }
     try {
       KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
       store.load(null, null);
@@ -47,13 +61,34 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
       factory.init(store);
       for (TrustManager manager : factory.getTrustManagers()) {
         if (manager instanceof X509ExtendedTrustManager checks) {
-          return new Authorities(source, all, checks);
+          return new Authorities(files, all, checks, graceUntil, new AtomicReference<>());
         }
       }
       throw new LinkageError("the JDK has no X.509 trust manager");
     } catch (GeneralSecurityException | IOException e) {
       throw new LinkageError("every JDK has a store for certificates", e);
     }
+  }
+
+  /** A half-written file must not remove a CA. */
+  void checkReplacement(Authorities next, FileContents contents) throws CertificateProblem {
+    if (!next.all.containsAll(all)) {
+      for (Path file : files) {
+        contents.requireComplete(file);
+      }
+    }
+  }
+
+  /** The times after which an accepted certificate may be refused. */
+  Stream<Instant> deadlines() {
+    return Stream.concat(
+        Stream.of(graceUntil), all.stream().map(ca -> ca.getNotAfter().toInstant()));
+  }
+
+  /** What will be refused when the grace period ends. */
+  Optional<String> graceAlarm(Instant now) {
+    return Optional.ofNullable(now.isAfter(graceUntil) ? null : tolerated.get())
+        .map(why -> why + ". tls.ca-grace-until accepts this until " + graceUntil);
   }
 
   /** Checks a client's certificate, which comes first in {@code chain}. */
@@ -125,6 +160,72 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
       // or beyond the trusted CA.
       throw diagnose(chain, now, e);
     }
+    checkLimits(List.of(chain), now);
+  }
+
+  /** Checks the validity and name constraints of the CA of a chain that the JDK accepts. */
+  void checkLimits(List<X509Certificate> chain, Instant now) throws CertificateProblem {
+    try {
+      requireValidCa(chain, now);
+    } catch (CertificateProblem e) {
+      if (now.isAfter(graceUntil)) {
+        throw new CertificateProblem(
+            e.getMessage()
+                + ". Renew or replace this CA; to gain time, set tls.ca-grace-until to a future date",
+            Objects.requireNonNullElse(e.getCause(), e));
+      }
+      tolerated.compareAndSet(null, e.getMessage());
+    }
+  }
+
+  /** One CA is enough: a renewed or cross-signed CA gives a chain several paths. */
+  private void requireValidCa(List<X509Certificate> chain, Instant now) throws CertificateProblem {
+    List<X509Certificate> candidates = all.stream().filter(ca -> mayAnchor(ca, chain)).toList();
+    if (candidates.stream().allMatch(ca -> isValid(ca, now) && !NameConstraints.arePresent(ca))) {
+      return;
+    }
+    CertificateProblem problem =
+        new CertificateProblem(
+            "the CA of " + CertificateName.display(chain.get(0)) + " is not valid for it");
+    for (X509Certificate ca : candidates) {
+      Optional<List<X509Certificate>> path = path(chain, List.of(ca));
+      try {
+        if (path.isPresent()) {
+          checkDates(ca, now);
+          checkNames(ca, path.get());
+          return;
+        }
+      } catch (CertificateProblem e) {
+        problem = e;
+      }
+    }
+    throw problem;
+  }
+
+  private static boolean mayAnchor(X509Certificate ca, List<X509Certificate> chain) {
+    return chain.stream()
+        .anyMatch(
+            one ->
+                isIssuer(ca, one)
+                    || one.getSubjectX500Principal().equals(ca.getSubjectX500Principal()));
+  }
+
+  private static void checkNames(X509Certificate ca, List<X509Certificate> path)
+      throws CertificateProblem {
+    for (X509Certificate certificate : path) {
+      Optional<String> name = NameConstraints.violation(ca, certificate);
+      if (name.isPresent()) {
+        throw new CertificateProblem(
+            "the name constraints of the CA %s do not permit %s, in the certificate of %s"
+                .formatted(
+                    CertificateName.display(ca), name.get(), CertificateName.display(certificate)));
+      }
+    }
+  }
+
+  private static boolean isValid(X509Certificate certificate, Instant now) {
+    return !now.isBefore(certificate.getNotBefore().toInstant())
+        && !now.isAfter(certificate.getNotAfter().toInstant());
   }
 
   /** Explains why the JDK rejected {@code chain}. The JDK's own message is rarely helpful. */
@@ -148,7 +249,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
             .formatted(
                 name,
                 last.getIssuerX500Principal().getName(),
-                source,
+                files.stream().map(Path::toString).collect(Collectors.joining(" and ")),
                 all.stream()
                     .map(one -> '"' + one.getSubjectX500Principal().getName() + '"')
                     .collect(Collectors.joining(", ")),
@@ -161,22 +262,34 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
    * leaf if there is no such path.
    */
   List<X509Certificate> path(List<X509Certificate> chain) {
+    return path(chain, all).orElse(chain.subList(0, 1));
+  }
+
+  private static Optional<List<X509Certificate>> path(
+      List<X509Certificate> chain, List<X509Certificate> anchors) {
     X509CertSelector leaf = new X509CertSelector();
     leaf.setCertificate(chain.get(0));
     try {
       PKIXBuilderParameters parameters =
           new PKIXBuilderParameters(
-              all.stream().map(one -> new TrustAnchor(one, null)).collect(Collectors.toSet()),
-              leaf);
+              anchors.stream().flatMap(Authorities::anchors).collect(Collectors.toSet()), leaf);
       parameters.setRevocationEnabled(false);
       parameters.addCertStore(
           CertStore.getInstance("Collection", new CollectionCertStoreParameters(chain)));
       List<? extends Certificate> path =
           CertPathBuilder.getInstance("PKIX").build(parameters).getCertPath().getCertificates();
-      return chain.stream().filter(one -> leaf.match(one) || path.contains(one)).toList();
+      return Optional.of(
+          chain.stream().filter(one -> leaf.match(one) || path.contains(one)).toList());
     } catch (GeneralSecurityException noPath) {
-      return chain.subList(0, 1);
+      return Optional.empty();
     }
+  }
+
+  /** The JDK builds no path to an expired certificate, but does to its name and key. */
+  private static Stream<TrustAnchor> anchors(X509Certificate ca) {
+    return Stream.of(
+        new TrustAnchor(ca, null),
+        new TrustAnchor(ca.getSubjectX500Principal(), ca.getPublicKey(), null));
   }
 
   /** The trusted certificates, except those superseded by a renewal. */
@@ -193,7 +306,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
   static void checkDates(X509Certificate certificate, Instant now) throws CertificateProblem {
     Instant from = certificate.getNotBefore().toInstant();
     Instant until = certificate.getNotAfter().toInstant();
-    if (now.isAfter(until) || now.isBefore(from)) {
+    if (!isValid(certificate, now)) {
       String why =
           "the certificate of %s %s %s; this machine's time is %s"
               .formatted(

@@ -2,7 +2,6 @@
 package dev.stele.tls;
 
 import dev.stele.tls.TlsContext.ClientAuth;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -13,6 +12,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.naming.InvalidNameException;
@@ -45,6 +45,7 @@ public final class EtcdTls implements ServerTls {
   private final Optional<Identity> identity;
   private final Optional<Path> clientCa;
   private final Clock clock;
+  private final TrustMonitor connections = new TrustMonitor();
   private volatile Loaded loaded;
   private volatile Optional<CertificateProblem> problem = Optional.empty();
 
@@ -73,33 +74,27 @@ public final class EtcdTls implements ServerTls {
     this.identity = identity;
     this.clientCa = clientCa;
     this.clock = clock;
-    loaded = load(digest());
+    loaded = load(read());
   }
 
-  private String digest() throws CertificateProblem {
-    ByteArrayOutputStream all = new ByteArrayOutputStream();
-    if (identity.isPresent()) {
-      all.writeBytes(PemFiles.read(identity.get().certificate()));
-      all.writeBytes(PemFiles.read(identity.get().key()));
-    }
-    if (clientCa.isPresent()) {
-      all.writeBytes(PemFiles.read(clientCa.get()));
-    }
-    return CertificateName.sha256(all.toByteArray());
+  private FileContents read() throws CertificateProblem {
+    Stream<Path> own =
+        identity.stream().flatMap(files -> Stream.of(files.certificate(), files.key()));
+    return new FileContents(Stream.concat(own, clientCa.stream()).toList());
   }
 
-  private Loaded load(String digest) throws CertificateProblem {
+  private Loaded load(FileContents content) throws CertificateProblem {
+    String digest = content.digest();
     Optional<Authorities> clients =
         clientCa.isEmpty()
             ? Optional.empty()
-            : Optional.of(
-                Authorities.of(List.of(clientCa.get()), PemFiles.certificates(clientCa.get())));
+            : Optional.of(Authorities.of(List.of(clientCa.get()), content, policy.caGraceUntil()));
     if (identity.isEmpty()) {
       return new Loaded(digest, node.orElseThrow().keys(), Optional.empty(), clients);
     }
     Identity files = identity.get();
-    List<X509Certificate> chain = PemFiles.certificates(files.certificate());
-    PrivateKey key = PemFiles.key(files.key());
+    List<X509Certificate> chain = content.certificates(files.certificate());
+    PrivateKey key = content.key(files.key());
     TlsContext.requirePair(chain.get(0), files.certificate(), key, files.key());
     Authorities.checkDates(chain.get(0), clock.instant());
     return new Loaded(digest, keys(chain, key, files.key()), Optional.of(chain.get(0)), clients);
@@ -127,11 +122,31 @@ public final class EtcdTls implements ServerTls {
    * @return whether new certificates are in use
    */
   public synchronized boolean refresh() {
+    boolean changed = reload();
+    connections.recheck(
+        loaded.digest() + node.map(TlsContext::digest).orElse(""),
+        Stream.concat(
+            loaded.clients().stream().flatMap(Authorities::deadlines),
+            node.stream().flatMap(TlsContext::deadlines)),
+        clock.instant());
+    return changed;
+  }
+
+  @Override
+  public Runnable monitor(SSLEngine engine, Consumer<String> close) {
+    return connections.add(engine.getSession(), this::check, close);
+  }
+
+  private boolean reload() {
     try {
-      String digest = digest();
-      boolean changed = !digest.equals(loaded.digest());
+      FileContents content = read();
+      boolean changed = !content.digest().equals(loaded.digest());
       if (changed) {
-        loaded = load(digest);
+        Loaded next = load(content);
+        if (clientCa.isPresent()) {
+          loaded.clients().orElseThrow().checkReplacement(next.clients().orElseThrow(), content);
+        }
+        loaded = next;
       }
       problem = Optional.empty();
       return changed;
@@ -151,12 +166,12 @@ public final class EtcdTls implements ServerTls {
     Loaded now = loaded;
     return problem
         .map(why -> "the etcd listener's old certificates stay in use, because " + why.getMessage())
+        .or(() -> TlsContext.expiryAlarm(now.own().stream(), clock.instant()))
+        .or(() -> now.clients().flatMap(cas -> cas.graceAlarm(clock.instant())))
         .or(
             () ->
-                TlsContext.expiryAlarm(
-                    Stream.concat(
-                        now.own().stream(), now.clients().stream().flatMap(Authorities::current)),
-                    clock.instant()));
+                now.clients()
+                    .flatMap(cas -> TlsContext.expiryAlarm(cas.current(), clock.instant())));
   }
 
   @Override

@@ -35,6 +35,7 @@ public final class PemFiles {
 
   private static final Pattern BLOCK =
       Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
+  private static final String BEGIN = "-----BEGIN";
   private static final String CERTIFICATE = "CERTIFICATE";
   private static final Set<String> CERTIFICATES = Set.of(CERTIFICATE, "X509 CERTIFICATE", "PKCS7");
   private static final String KEY = "PRIVATE KEY";
@@ -142,6 +143,14 @@ public final class PemFiles {
     return new CertificateProblem(
         "cannot use the key in %s: %s. Supported are %s keys, as PKCS #8, PKCS #1 or SEC 1"
             .formatted(file, why, SUPPORTED_KEYS));
+  }
+
+  /** Whether a block has begun, but does not end. */
+  static boolean isTruncated(byte[] bytes) {
+    String[] between = BLOCK.split(new String(bytes, StandardCharsets.ISO_8859_1), -1);
+    return between[between.length - 1]
+        .lines()
+        .anyMatch(line -> line.startsWith(BEGIN) || (!line.isEmpty() && BEGIN.startsWith(line)));
   }
 
   private static List<Block> blocks(byte[] bytes) {

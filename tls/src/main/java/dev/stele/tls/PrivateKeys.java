@@ -35,7 +35,6 @@ final class PrivateKeys {
   private static final byte[] EC_PUBLIC_KEY = Der.objectId("1.2.840.10045.2.1");
 
   private static final int EC_PARAMETERS = 0xa0;
-  private static final int LONG_LENGTH = 0x80;
 
   private PrivateKeys() {}
 
@@ -60,10 +59,10 @@ final class PrivateKeys {
   /** An {@code EC PRIVATE KEY} (RFC 5915, section 3), whose third field names its curve. */
   static Optional<PrivateKey> sec1(byte[] der) {
     try {
-      ByteBuffer fields = ByteBuffer.wrap(content(ByteBuffer.wrap(der)));
+      ByteBuffer fields = ByteBuffer.wrap(Der.content(ByteBuffer.wrap(der)));
       while (fields.hasRemaining()) {
         int tag = fields.get(fields.position()) & 0xff;
-        byte[] field = content(fields);
+        byte[] field = Der.content(fields);
         if (tag == EC_PARAMETERS) {
           byte[] algorithm = Der.sequence(EC_PUBLIC_KEY, field);
           return pkcs8(Der.sequence(VERSION_0, algorithm, Der.octets(der)));
@@ -73,24 +72,6 @@ final class PrivateKeys {
       // Reported like any other damage.
     }
     return Optional.empty();
-  }
-
-  /** Reads one DER element and returns it without its tag and length. */
-  private static byte[] content(ByteBuffer der) {
-    der.get();
-    int length = der.get() & 0xff;
-    if (length >= LONG_LENGTH) {
-      int bytes = length - LONG_LENGTH;
-      for (length = 0; bytes > 0 && length <= der.remaining(); bytes--) {
-        length = length << 8 | (der.get() & 0xff);
-      }
-    }
-    if (length > der.remaining()) {
-      throw new BufferUnderflowException();
-    }
-    byte[] content = new byte[length];
-    der.get(content);
-    return content;
   }
 
   /**

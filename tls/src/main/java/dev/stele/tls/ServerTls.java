@@ -2,6 +2,7 @@
 package dev.stele.tls;
 
 import java.util.Optional;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSession;
 
@@ -16,4 +17,12 @@ public interface ServerTls {
 
   /** The peer's verified identity; empty if it presented no certificate. */
   Optional<TlsContext.Peer> peer(SSLSession session);
+
+  /**
+   * Keeps checking the other side's certificate after the handshake of {@code engine}.
+   *
+   * @param close receives the reason once the certificate is no longer trusted. It must not block
+   * @return ends the checks; run it when the connection has closed
+   */
+  Runnable monitor(SSLEngine engine, Consumer<String> close);
 }

@@ -2,7 +2,6 @@
 package dev.stele.tls;
 
 import dev.stele.tls.Authorities.Handshake;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
@@ -13,27 +12,24 @@ import java.security.KeyManagementException;
 import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
-import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
-import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
@@ -44,8 +40,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The TLS context of a node or a client, with certificates that can be rotated at runtime: {@link
- * #refresh} loads new files once they are consistent, and otherwise keeps the old ones. Existing
- * connections are unaffected. Thread-safe.
+ * #refresh} loads new files once they are consistent, and otherwise keeps the old ones. It also
+ * closes the {@linkplain #monitor monitored} connections that are no longer trusted. Thread-safe.
  */
 public final class TlsContext implements ServerTls {
   /** How often the files should be checked for changes. */
@@ -68,6 +64,7 @@ public final class TlsContext implements ServerTls {
   private final Optional<NodeName> self;
   private final TlsPolicy policy;
   private final Clock clock;
+  private final TrustMonitor connections = new TrustMonitor();
   private volatile Loaded loaded;
 
   private volatile Instant checked;
@@ -144,7 +141,7 @@ public final class TlsContext implements ServerTls {
     this.files = files;
     this.self = self;
     this.clock = clock;
-    this.loaded = load(read());
+    this.loaded = load(new FileContents(paths()));
     this.before = loaded;
     this.checked = clock.instant();
   }
@@ -203,27 +200,48 @@ public final class TlsContext implements ServerTls {
         .toList();
   }
 
-  private byte[] read() throws CertificateProblem {
-    ByteArrayOutputStream all = new ByteArrayOutputStream();
-    for (Path file : paths()) {
-      all.writeBytes(PemFiles.read(file));
-    }
-    return all.toByteArray();
-  }
-
   /**
    * Reloads the files, and uses them if they have changed and are consistent.
    *
    * @return whether new certificates are in use
    */
   public synchronized boolean refresh() {
+    boolean changed = reload();
+    connections.recheck(digest(), deadlines(), clock.instant());
+    return changed;
+  }
+
+  String digest() {
+    return loaded.digest();
+  }
+
+  Stream<Instant> deadlines() {
+    return loaded.clients().deadlines();
+  }
+
+  @Override
+  public Runnable monitor(SSLEngine engine, Consumer<String> close) {
+    SSLSession session = engine.getSession();
+    boolean isServer =
+        engine.getUseClientMode()
+            || TrustMonitor.chain(session).filter(chain -> !nodeHosts(chain).isEmpty()).isPresent();
+    return connections.add(session, isServer ? this::checkNode : this::checkCaller, close);
+  }
+
+  private void checkNode(X509Certificate[] chain) throws CertificateProblem {
+    loaded.nodes().checkServer(chain, clock.instant());
+  }
+
+  private boolean reload() {
     try {
-      byte[] content = read();
-      if (CertificateName.sha256(content).equals(loaded.digest())) {
+      FileContents content = new FileContents(paths());
+      if (content.digest().equals(loaded.digest())) {
         problem = Optional.empty();
         return false;
       }
       Loaded next = load(content);
+      loaded.nodes().checkReplacement(next.nodes(), content);
+      loaded.clients().checkReplacement(next.clients(), content);
       before = loaded;
       loaded = next;
       if (!next.chain().equals(before.chain())) {
@@ -266,29 +284,30 @@ public final class TlsContext implements ServerTls {
     return loaded;
   }
 
-  private Loaded load(byte[] content) throws CertificateProblem {
-    List<X509Certificate> nodes = PemFiles.certificates(files.authorities());
-    List<X509Certificate> clients = new ArrayList<>(nodes);
-    List<Path> sources = new ArrayList<>(List.of(files.authorities()));
-    if (files.clientAuthorities().isPresent()) {
-      clients.addAll(PemFiles.certificates(files.clientAuthorities().get()));
-      sources.add(files.clientAuthorities().get());
-    }
+  private Loaded load(FileContents content) throws CertificateProblem {
+    // A client has no setting to gain time, and the doctor must reach a cluster whose CA has
+    // expired.
+    Instant grace = self.isPresent() ? policy.caGraceUntil() : Instant.MAX;
+    Authorities ofNodes = Authorities.of(List.of(files.authorities()), content, grace);
+    Authorities ofClients =
+        files.clientAuthorities().isEmpty()
+            ? ofNodes
+            : Authorities.of(
+                List.of(files.authorities(), files.clientAuthorities().get()), content, grace);
     List<X509Certificate> chain =
         files.certificate().isPresent()
-            ? PemFiles.certificates(files.certificate().get())
+            ? content.certificates(files.certificate().get())
             : List.of();
     Optional<PrivateKey> key =
-        files.key().isPresent() ? Optional.of(PemFiles.key(files.key().get())) : Optional.empty();
-    Authorities ofNodes = Authorities.of(List.of(files.authorities()), nodes);
+        files.key().isPresent() ? Optional.of(content.key(files.key().get())) : Optional.empty();
     Loaded read =
         new Loaded(
-            CertificateName.sha256(content),
+            content.digest(),
             chain,
             self.isPresent() ? ofNodes.path(chain) : List.of(),
             key,
             ofNodes,
-            Authorities.of(sources, List.copyOf(clients)));
+            ofClients);
     if (!chain.isEmpty()) {
       checkOwn(read);
     }
@@ -373,8 +392,12 @@ public final class TlsContext implements ServerTls {
     if (problem.isPresent()) {
       return problem.map(why -> "the old certificates stay in use, because " + why.getMessage());
     }
-    return expiryAlarm(
-        Stream.concat(loaded.path().stream(), loaded.clients().current()), clock.instant());
+    Instant now = clock.instant();
+    // The alarm of a grace period can last for weeks, and must not hide the node's own expiry.
+    return expiryAlarm(loaded.path().stream(), now)
+        .or(() -> loaded.nodes().graceAlarm(now))
+        .or(() -> loaded.clients().graceAlarm(now))
+        .or(() -> expiryAlarm(loaded.clients().current(), now));
   }
 
   static Optional<String> expiryAlarm(Stream<X509Certificate> certificates, Instant now) {
@@ -419,12 +442,14 @@ public final class TlsContext implements ServerTls {
         .orElseThrow();
   }
 
-  /** Why connections now fail, if this node's certificate has expired. */
+  /** Why connections now fail, if this node's certificate or its CA has expired. */
   public Optional<String> expired() {
     try {
-      for (X509Certificate certificate : loaded.path()) {
+      Loaded own = loaded;
+      for (X509Certificate certificate : own.path()) {
         Authorities.checkDates(certificate, clock.instant());
       }
+      own.nodes().checkLimits(own.chain(), clock.instant());
       return Optional.empty();
     } catch (CertificateProblem e) {
       return Optional.ofNullable(e.getMessage());
@@ -527,12 +552,7 @@ public final class TlsContext implements ServerTls {
   /** The peer's verified identity; empty if it presented no certificate. */
   @Override
   public Optional<Peer> peer(SSLSession session) {
-    try {
-      Certificate[] shown = session.getPeerCertificates();
-      return peer(Arrays.copyOf(shown, shown.length, X509Certificate[].class));
-    } catch (SSLPeerUnverifiedException none) {
-      return Optional.empty();
-    }
+    return TrustMonitor.chain(session).flatMap(this::peer);
   }
 
   /** This side's identity as peers see it; empty if it has no certificate. */
@@ -565,7 +585,7 @@ public final class TlsContext implements ServerTls {
     List<String> hosts = isByHost() ? CertificateName.hosts(chain[0]) : List.of();
     try {
       if (!hosts.isEmpty()) {
-        loaded.nodes().checkServer(chain, clock.instant());
+        checkNode(chain);
       }
       return hosts;
     } catch (CertificateProblem notANode) {
@@ -610,7 +630,7 @@ public final class TlsContext implements ServerTls {
     return new Trust(
         NOBODY,
         (chain, handshake) -> {
-          loaded.nodes().checkServer(chain, clock.instant());
+          checkNode(chain);
           requireNode(chain[0], id);
         });
   }
@@ -620,7 +640,7 @@ public final class TlsContext implements ServerTls {
     return new Trust(
         NOBODY,
         (chain, handshake) -> {
-          loaded.nodes().checkServer(chain, clock.instant());
+          checkNode(chain);
           if (CertificateName.of(chain[0]).flatMap(this::nodeId).isEmpty()) {
             throw new CertificateProblem(
                 "the certificate is for %s, but must be for a node of cluster %s"

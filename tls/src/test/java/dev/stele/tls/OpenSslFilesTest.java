@@ -9,13 +9,18 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateExpiredException;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLEngine;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -96,6 +101,12 @@ final class OpenSslFilesTest {
     return TlsContext.ofNode(files, "prod", "n0", Clock.systemUTC());
   }
 
+  private static TlsContext node(TlsFiles files, Instant grace, Clock clock)
+      throws CertificateProblem {
+    TlsPolicy policy = new TlsPolicy(TlsPolicy.DEFAULT.protocols(), List.of(), grace);
+    return TlsContext.ofNode(files, "prod", "n0", policy, clock);
+  }
+
   /** The files must work at both ends of a connection, between nodes and for a client. */
   private static TlsContext assertUsable(TlsFiles files) throws Exception {
     TlsContext node = node(files);
@@ -168,6 +179,92 @@ final class OpenSslFilesTest {
             ? node.ownExpiry()
             : node.authorityExpiry();
     assertThat(Duration.between(Instant.now(), first).toDays()).isBetween(59L, 60L);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "permitted;URI:prod, DNS:a.test, ",
+    "permitted;URI:.prod, DNS:a.test, spiffe://prod/node/n0",
+    "permitted;URI:rod, DNS:a.test, spiffe://prod/node/n0",
+    "excluded;URI:PROD, DNS:a.test, spiffe://prod/node/n0",
+    "permitted;DNS:test, 'DNS:test,DNS:A.Test,DNS:*.test,DNS:a_b.test', ",
+    "permitted;DNS:.test, 'DNS:a.test,DNS:test', test",
+    "permitted;DNS:test, DNS:attest, attest",
+    "permitted;DNS:test, IP:10.0.0.1, ",
+    "'permitted;DNS:other,permitted;DNS:test', DNS:a.test, ",
+    "'permitted;DNS:test,excluded;DNS:a.test', DNS:b.a.test, b.a.test",
+    "excluded;DNS:a.test, DNS:*.test, *.test",
+    "permitted;IP:10.0.0.0/255.128.0.0, 'IP:10.127.0.1,IP:10.128.0.1', 10.128.0.1",
+    "permitted;IP:0.0.0.0/0.0.0.0, IP:::1, 0:0:0:0:0:0:0:1",
+    "permitted;email:test, 'email:a@test,email:a@other', a@other",
+    "permitted;dirName:own, DNS:a.test, ",
+    "permitted;dirName:other, DNS:a.test, CN=n0"
+  })
+  void nameConstraintsOfATrustedCaApply(String constraints, String names, @Nullable String refused)
+      throws Exception {
+    sign(
+        "ca",
+        "ca",
+        "root",
+        400,
+        CA + "\nnameConstraints=critical," + constraints + "\n[own]\nCN=n0\n[other]\nO=other");
+    sign("n0", "n0", "ca", 90, NODE.replace("DNS:a.test", names));
+    TlsFiles files = files("n0", "ca root");
+    if (refused == null) {
+      assertThat(node(files).alarm()).isEmpty();
+    } else {
+      String why = "CN=ca do not permit " + refused + ",";
+      assertThatThrownBy(() -> node(files)).hasMessageContaining(why);
+      assertThat(node(files, Instant.MAX, Clock.systemUTC()).alarm().orElseThrow()).contains(why);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"n0 lower, old", "n0 lower old, old", "n0 lower ca, old", "n0 lower, other old"})
+  void expiredCaIsRefusedUnlessItIsRenewed(String chain, String trusted) throws Exception {
+    selfSigned("other");
+    sign("ca", "ca", "root", 400, CA);
+    sign("old", "ca", "root", 0, CA);
+    sign("lower", "lower", "ca", 400, CA);
+    sign("n0", "n0", "lower", 90, NODE);
+    assertThatThrownBy(() -> node(files(chain, trusted)))
+        .hasMessageContainingAll("CN=ca expired at", "tls.ca-grace-until")
+        .hasCauseInstanceOf(CertificateExpiredException.class);
+    assertUsable(files(chain, trusted + " ca"));
+    assertUsable(files(chain, "ca " + trusted));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"30, -1", "0, 30", "10, 30"})
+  void connectionsEndWithTheCaOrItsGracePeriod(int caDays, int graceDays) throws Exception {
+    sign("ca", "ca", "root", caDays, CA);
+    sign("n0", "n0", "ca", 90, NODE);
+    Instant start = Instant.now();
+    AtomicReference<Instant> now = new AtomicReference<>(start);
+    TlsFiles files = files("n0", "ca");
+    TlsContext node =
+        node(files, start.plus(Duration.ofDays(graceDays)), new TlsContextTest.MovedClock(now));
+    SSLEngine called = node.serverEngine();
+    TlsContextTest.connect(TlsContextTest.client(files, "a.test"), called);
+    List<String> closed = new ArrayList<>();
+    node.monitor(called, closed::add);
+
+    now.set(start.plus(Duration.ofDays(29)));
+    node.refresh();
+    assertThat(closed).isEmpty();
+    assertThat(node.expired()).isEmpty();
+    assertThat(node.alarm().orElseThrow()).contains("CN=ca expire");
+
+    now.set(start.plus(Duration.ofDays(31)));
+    node.refresh();
+    assertThat(closed).singleElement().asString().contains("CN=ca expired at");
+    assertThat(node.expired()).isPresent();
+
+    sign("ca", "ca", "root", 400, CA);
+    files("n0", "ca");
+    assertThat(node.refresh()).isTrue();
+    assertThat(node.expired()).isEmpty();
+    assertThat(node.alarm()).isEmpty();
   }
 
   @Test

@@ -315,7 +315,7 @@ final class TlsContextTest {
   }
 
   /** Shows the time that a test sets. */
-  private static final class MovedClock extends Clock {
+  static final class MovedClock extends Clock {
     private final AtomicReference<Instant> now;
 
     MovedClock(AtomicReference<Instant> now) {

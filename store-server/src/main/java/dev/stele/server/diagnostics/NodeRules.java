@@ -52,6 +52,13 @@ final class NodeRules {
 
   private static void alarms(Inspection node, Observations found) {
     for (NodeAlarm alarm : node.status().getAlarmsList()) {
+      // Older nodes report this only as text. A node whose own certificate has expired is not
+      // ready.
+      if (alarm.getName().equals("CERTIFICATE")
+          && alarm.getDetail().matches("the certificate of .* expired at .*")
+          && !node.status().getDetail().contains(" expired at ")) {
+        found.at(node, Problem.CA_EXPIRED, alarm.getDetail());
+      }
       switch (alarm.getName()) {
         case "CORRUPT" -> found.damage(node, node.damage(alarm.getDetail()));
         case "DISPUTED",

@@ -92,6 +92,12 @@ enum Problem {
       "Callers without a credential can reach etcd keys on %s",
       "Set auth.anonymous: refuse on every node, or run 'stele auth mode enforce'.",
       "authentication.md#anonymous-callers"),
+  CA_EXPIRED(
+      WARNING,
+      "A trusted CA or etcd.cert has expired on %s",
+      "Renew or remove it before an upgrade: from release 1.1, nodes refuse the certificates of an"
+          + " expired CA. To gain time, set tls.ca-grace-until.",
+      "tls.md#limits-of-a-ca"),
   CERTIFICATE(
       WARNING,
       "A certificate expires soon or cannot be loaded on %s",

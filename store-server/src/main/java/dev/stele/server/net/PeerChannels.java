@@ -9,7 +9,9 @@ import io.grpc.InsecureChannelCredentials;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
+import io.grpc.netty.shaded.io.netty.channel.ReflectiveChannelFactory;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
 import java.net.Proxy;
@@ -81,11 +83,17 @@ public final class PeerChannels implements AutoCloseable {
     return NettyChannelBuilder.forTarget(HostResolverProvider.target(node), credentials)
         .proxyDetector(address -> null)
         .eventLoopGroup(loops)
-        .channelType(LoopGroup.clientChannel())
+        .channelFactory(() -> newSocket(tls))
         .offloadExecutor(lookups)
         // Responses are handled on the thread that reads them: a hand-over would cost more.
         .directExecutor()
         .disableServiceConfigLookUp();
+  }
+
+  private static Channel newSocket(Optional<TlsContext> tls) {
+    Channel socket = new ReflectiveChannelFactory<>(LoopGroup.clientChannel()).newChannel();
+    tls.ifPresent(own -> ConnectionTrust.monitorAfterHandshake(socket, own));
+    return socket;
   }
 
   /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */

@@ -102,7 +102,7 @@ public final class Connection {
   public void identified(Caller caller, Predicate<String> mayBe, Instant expires) {
     client = new Source(Optional.empty(), false, client.origin(), caller);
     certifiesNode = mayBe;
-    // Nodes keep their streams: without them the cluster would stop at that moment.
+    // A node's streams end with its connection.
     expiresAtMillis = caller.kind() == Kind.NODE ? Long.MAX_VALUE : expires.toEpochMilli();
   }
 

@@ -4,6 +4,7 @@ package dev.stele.server.transport;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
+import dev.stele.server.net.ConnectionTrust;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.tls.CertificateName;
@@ -215,6 +216,7 @@ public final class TlsAcceptor implements AutoCloseable {
           context
               .peer(own.engine().getSession())
               .ifPresent(peer -> identified(handler.channel(), peer));
+          ConnectionTrust.monitor(handler.channel(), context, own.engine());
           handler.pipeline().remove(this);
         } else {
           failed(handler.channel(), ended.cause());
@@ -257,7 +259,7 @@ public final class TlsAcceptor implements AutoCloseable {
 
   /**
    * Closes a client's connection when its certificate expires; the client reconnects with its next
-   * certificate. Peers keep their connections: without them the cluster would stop at that moment.
+   * certificate. {@link ConnectionTrust} closes those of peers a little later.
    */
   private static void closeAt(Channel channel, Instant expiry) {
     ScheduledFuture<?> end =

@@ -4,6 +4,7 @@ package dev.stele.server.api;
 import static dev.stele.server.api.RawCall.headers;
 import static dev.stele.server.api.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.proto.peer.v1.PeerGrpc;
@@ -18,6 +19,7 @@ import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.tls.TlsContext;
@@ -35,6 +37,7 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -43,6 +46,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** One port for callers with TLS and without. */
 @Tag("integration")
@@ -211,6 +216,36 @@ final class TlsPortTest {
     await()
         .atMost(Duration.ofSeconds(30))
         .until(() -> node.meters.get("stele.api.connections").gauge().value() == 0);
+  }
+
+  /** Only one side reloads its files, so the other would keep the connection and its stream. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void eitherSideEndsTheStreamsOfARemovedCa(boolean atCaller) throws Exception {
+    NodeTls old = authority.node(atCaller ? "n1" : "n2", Mode.REQUIRE);
+    authority.renewAuthority();
+    old.context().orElseThrow().refresh();
+    NodeTls renewed = authority.nodeWithFastClock(atCaller ? "n2" : "n1");
+    TestNode node = TestNode.secured("n1", TestNode.LIMITS, atCaller ? old : renewed);
+    nodes.add(node);
+    try (PeerChannels peers = new PeerChannels("test-peer")) {
+      ManagedChannel channel =
+          peers.to(node.address(), (atCaller ? renewed : old).context()).build();
+      channels.add(channel);
+      Iterator<?> stream =
+          HealthGrpc.newBlockingStub(channel)
+              .withDeadlineAfter(Duration.ofSeconds(60))
+              .watch(HealthCheckRequest.getDefaultInstance());
+      stream.next();
+
+      authority.dropOldAuthority();
+      renewed.context().orElseThrow().refresh();
+      renewed.context().orElseThrow().refresh();
+
+      assertThatThrownBy(() -> stream.forEachRemaining(status -> {}))
+          .hasMessageStartingWith("UNAVAILABLE");
+      channel.shutdownNow();
+    }
   }
 
   /** Operators wait for this gauge to reach 0 before they require TLS. */

@@ -218,6 +218,16 @@ final class DoctorTest {
   }
 
   @Test
+  void expiredCaOfAnOlderNodeIsReportedBeforeTheUpgrade() {
+    String expired = "the certificate of CN=root expired at 2027-01-01T00:00:00Z";
+    NodeStatus.Builder status = nodes.get(1).getStatusBuilder();
+    status.addAlarmsBuilder().setName("CERTIFICATE").setDetail(expired);
+    assertThat(rules()).containsExactly("ca-expired[n1]", "certificate[n1]");
+    status.setHealthy(false).setDetail(expired);
+    assertThat(rules()).containsExactly("certificate-expired[n1]", "certificate[n1]");
+  }
+
+  @Test
   void expiredCertificateIsTheFindingForANodeThatCannotBeInspected() {
     String why = "h2:7400: the certificate of spiffe://c/node/n2 expired at 2027-01-01T00:00:00Z";
     List<Inspection> others =

@@ -19,6 +19,7 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.boot.config.StoreConfig.Tls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.core.model.Position;
+import dev.stele.server.net.ConnectionTrust;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.storage.StorageSettings;
@@ -72,6 +73,11 @@ final class SecuredClusterTest {
 
   @Test
   void caRotatesWithoutRestart() throws Exception {
+    Logger logger = (Logger) LoggerFactory.getLogger(ConnectionTrust.class);
+    ListAppender<ILoggingEvent> closings = new ListAppender<>();
+    closings.start();
+    logger.setLevel(Level.WARN);
+    logger.addAppender(closings);
     TestTls authority = new TestTls(folder, "stele");
     try (LocalCluster cluster = SteadyLeader.start(3)) {
       for (int node = 0; node < 3; node++) {
@@ -92,6 +98,11 @@ final class SecuredClusterTest {
       putUntil(cluster, old, node -> isServed(cluster, node, strict));
       authority.dropOldAuthority();
       putUntil(cluster, next, node -> !isServed(cluster, node, old));
+      // The Raft connections still have the old certificates, and must be replaced unnoticed.
+      putUntil(cluster, next, node -> closings.list.size() >= 2);
+      putUntil(cluster, next, node -> true);
+    } finally {
+      logger.detachAppender(closings);
     }
   }
 

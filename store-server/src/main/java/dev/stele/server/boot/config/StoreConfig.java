@@ -11,6 +11,9 @@ import dev.stele.tls.TlsFiles;
 import dev.stele.tls.TlsPolicy;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -687,6 +690,7 @@ public record StoreConfig(
    * @param clientCa the CA certificates for clients only
    * @param minVersion 1.2 or 1.3, like {@code maxVersion}
    * @param cipherSuites those allowed in TLS 1.2; empty: all that Stele supports
+   * @param caGraceUntil the last day on which the validity and name constraints of CAs are ignored
    */
   public record Tls(
       NodeTls.Mode mode,
@@ -696,7 +700,8 @@ public record StoreConfig(
       String clientCa,
       String minVersion,
       String maxVersion,
-      List<String> cipherSuites) {
+      List<String> cipherSuites,
+      Optional<LocalDate> caGraceUntil) {
     /** TLS is disabled. */
     public static final Tls OFF = new Tls(NodeTls.Mode.OFF, "", "", "", "");
 
@@ -708,6 +713,19 @@ public record StoreConfig(
       minVersion = Settings.TLS_MIN_VERSION.require(minVersion);
       maxVersion = Settings.TLS_MAX_VERSION.require(maxVersion);
       cipherSuites = Settings.TLS_CIPHER_SUITES.require(List.copyOf(cipherSuites));
+    }
+
+    /** Without a grace period for CAs. */
+    public Tls(
+        NodeTls.Mode mode,
+        String cert,
+        String key,
+        String ca,
+        String clientCa,
+        String minVersion,
+        String maxVersion,
+        List<String> cipherSuites) {
+      this(mode, cert, key, ca, clientCa, minVersion, maxVersion, cipherSuites, Optional.empty());
     }
 
     /** With all supported versions and cipher suites. */
@@ -726,7 +744,11 @@ public record StoreConfig(
     /** The accepted versions and cipher suites. */
     public TlsPolicy policy() {
       return new TlsPolicy(
-          Stream.of(maxVersion, minVersion).distinct().map("TLSv"::concat).toList(), cipherSuites);
+          Stream.of(maxVersion, minVersion).distinct().map("TLSv"::concat).toList(),
+          cipherSuites,
+          caGraceUntil
+              .map(day -> day.atTime(23, 59, 59).toInstant(ZoneOffset.UTC))
+              .orElse(Instant.MIN));
     }
 
     /** The configured files. Valid only if the mode is not {@code OFF}. */

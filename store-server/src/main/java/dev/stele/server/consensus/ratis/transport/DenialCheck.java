@@ -4,6 +4,7 @@ package dev.stele.server.consensus.ratis.transport;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.net.ConnectionTrust;
 import dev.stele.server.port.Caller;
 import dev.stele.tls.TlsContext.Peer;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -16,8 +17,8 @@ import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses connections with denied nodes, and closes a node's existing connections when it is
- * denied.
+ * Refuses connections with denied nodes, and closes a node's existing connections when it is denied
+ * or no longer trusted.
  *
  * @param peers all names of the node at the other end
  */
@@ -37,6 +38,9 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
     DenialCheck check = new DenialCheck(settings.denied(), names(settings.tls(), node, engine));
     if (check.fails()) {
       throw new IOException("node " + node + " is denied");
+    }
+    if (engine != null) {
+      ConnectionTrust.monitor(channel, settings.tls().context().orElseThrow(), engine);
     }
     check.repeat(channel);
   }

@@ -417,6 +417,33 @@ final class RaftTransportTest {
     assertThatThrownBy(() -> node("n2").read()).isInstanceOf(IOException.class);
   }
 
+  @Test
+  void peerOfARemovedCaLosesBothConnections(@TempDir Path folder) throws Exception {
+    TestTls authority = new TestTls(folder, "test");
+    tls = authority.node("n2", Mode.REQUIRE);
+    authority.renewAuthority();
+    tls.context().orElseThrow().refresh();
+    RaftTransport n2 = started("n2", "secret", at2);
+    tls = authority.nodeWithFastClock("n1");
+    RaftTransport n1 = started("n1", "secret", at1);
+    n1.requestVote(vote("n1", "n2", 7));
+    n2.requestVote(vote("n2", "n1", 7));
+
+    authority.dropOldAuthority();
+    tls.context().orElseThrow().refresh();
+    tls.context().orElseThrow().refresh();
+
+    await()
+        .atMost(MAX_WAIT)
+        .untilAsserted(
+            () -> {
+              assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 8)))
+                  .isInstanceOf(IOException.class);
+              assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 8)))
+                  .isInstanceOf(IOException.class);
+            });
+  }
+
   /** It got hold of the secret, too. */
   @Test
   void validClientCertificateDoesNotAuthenticatePeer(@TempDir Path folder) throws Exception {
