@@ -68,7 +68,7 @@ public final class ApiServer implements AutoCloseable {
   private final Readiness readiness;
   private final GrpcServices services;
   private final StoreStateCheck storeState;
-  private final ConnectionLimiter connections;
+  final ConnectionLimiter connections;
 
   private final AppliedMetrics appliedMetrics;
   private int port;

@@ -12,6 +12,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.ReflectiveChannelFactory;
+import io.grpc.netty.shaded.io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
 import java.net.Proxy;
@@ -31,6 +32,12 @@ import javax.net.ssl.TrustManager;
  * threads, which would outlive the node. Thread-safe.
  */
 public final class PeerChannels implements AutoCloseable {
+  /**
+   * Offered in ALPN, and never selected. It lets a listener tell a peer from a client before the
+   * costly part of the handshake. It proves nothing, and grants only a place in another queue.
+   */
+  public static final String PEER_PROTOCOL = "stele-peer";
+
   private static final int IDLE_SECONDS = 5;
   private static final int CLOSE_SECONDS = 2;
 
@@ -102,7 +109,15 @@ public final class PeerChannels implements AutoCloseable {
       SslContextBuilder builder =
           SslContextBuilder.forClient().keyManager(own.keys()).trustManager(trust);
       return NettySslContextChannelCredentials.create(
-          GrpcSslContexts.configure(builder, SslProvider.JDK).build());
+          GrpcSslContexts.configure(builder, SslProvider.JDK)
+              .applicationProtocolConfig(
+                  new ApplicationProtocolConfig(
+                      ApplicationProtocolConfig.Protocol.ALPN,
+                      ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
+                      ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
+                      "h2",
+                      PEER_PROTOCOL))
+              .build());
     } catch (SSLException e) {
       throw new IllegalStateException("the JDK has no TLS for gRPC", e);
     }

@@ -147,7 +147,7 @@ public final class ConnectionLimiter {
         if (!fits && !(servesPeers && beyondLimit.get() < PEER_RESERVE)) {
           refused.increment();
           refuse(channel, connection);
-        } else if (tls.accept(channel, connection, certificates.orElse(null), "h2", "http/1.1")) {
+        } else if (tls.accept(channel, connection, certificates.orElse(null), servesPeers)) {
           connection.stats().protocol(protocol);
           accept(channel, connection, fits);
           context.fireChannelRead(channel);

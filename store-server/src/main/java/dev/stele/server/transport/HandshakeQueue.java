@@ -12,18 +12,21 @@ import org.jspecify.annotations.Nullable;
  * reconnect. In arrival order, each step of a handshake would wait for the whole queue. Clients
  * would time out between the steps, and their retries would keep the queue full.
  *
- * <p>A handshake that has begun goes first. Other tasks are taken alternately from both ends: the
- * newest has a client that will still wait, and the oldest must not starve. Thread-safe.
+ * <p>Calls on established connections get every second turn. Of the handshakes, one that has begun
+ * goes first. Others are taken alternately from both ends: the newest has a client that will still
+ * wait, and the oldest must not starve. Thread-safe.
  */
 final class HandshakeQueue implements Executor {
   private final Executor threads;
   private final Queue<Runnable> turns;
+  private final Deque<Runnable> calls = new ArrayDeque<>();
   private final Deque<Runnable> begun = new ArrayDeque<>();
   private final Deque<Runnable> waiting = new ArrayDeque<>();
 
   /** The threads get this once for each queued task. */
   private final Runnable turn = this::runNext;
 
+  private boolean tookCall;
   private boolean tookOldest;
 
   /**
@@ -34,10 +37,10 @@ final class HandshakeQueue implements Executor {
     this.turns = turns;
   }
 
-  /** Queues a task like the first one of a handshake. */
+  /** Queues a task for a call, such as the verification of its JWT. */
   @Override
   public void execute(Runnable task) {
-    add(waiting, task);
+    add(calls, task);
   }
 
   Handshake newHandshake() {
@@ -63,6 +66,10 @@ final class HandshakeQueue implements Executor {
   }
 
   private synchronized @Nullable Runnable take() {
+    tookCall = !calls.isEmpty() && (!tookCall || (begun.isEmpty() && waiting.isEmpty()));
+    if (tookCall) {
+      return calls.poll();
+    }
     if (!begun.isEmpty()) {
       return begun.poll();
     }

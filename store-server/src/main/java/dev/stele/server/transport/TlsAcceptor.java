@@ -5,6 +5,7 @@ import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.net.ConnectionTrust;
+import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.tls.CertificateName;
@@ -20,6 +21,7 @@ import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
@@ -36,7 +38,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets one port accept both TLS and plaintext connections, distinguished by the first byte.
- * Handshakes run on two dedicated threads, so that they never delay calls.
+ * Handshakes run on dedicated threads, so that they never delay calls. Peers have their own,
+ * because forwarded writes and quorum checks must not wait for reconnecting clients.
  */
 public final class TlsAcceptor implements AutoCloseable {
   /** The timeout from accepting a connection to the end of its handshake. */
@@ -49,40 +52,48 @@ public final class TlsAcceptor implements AutoCloseable {
   /** The first byte of a TLS connection: a record of the handshake (RFC 8446, 5.1). */
   private static final int HANDSHAKE_RECORD = 0x16;
 
-  static final int THREADS = 2;
+  /** The handshakes of clients leave half of the CPUs to consensus and to calls. */
+  static final int THREADS = Runtime.getRuntime().availableProcessors() < 4 ? 1 : 2;
+
+  private static final int PEER_THREADS = 2;
+
+  /** How much of a connection's first read is searched for the peers' protocol. */
+  private static final int HELLO_BYTES = 4 << 10;
 
   private static final Logger log = LoggerFactory.getLogger(TlsAcceptor.class);
 
   private final NodeTls tls;
   private final int maxPending;
   private final AtomicInteger pending = new AtomicInteger();
-  private final ThreadPoolExecutor threads;
-  private final HandshakeQueue queue;
+  private final AtomicInteger pendingInReserve = new AtomicInteger();
+  private final ThreadPoolExecutor threads = pool("stele-handshake", THREADS);
+  private final ThreadPoolExecutor peerThreads = pool("stele-peer-handshake", PEER_THREADS);
+  private final HandshakeQueue queue = new HandshakeQueue(threads, threads.getQueue());
+  private final HandshakeQueue peerQueue = new HandshakeQueue(peerThreads, peerThreads.getQueue());
   private final Counter refused;
 
   /**
-   * @param maxPending connections that may be in their handshake at one time; more are closed
+   * @param maxPending connections that may be in their handshake at one time; more are closed,
+   *     unless they are from peers
    */
   TlsAcceptor(NodeTls tls, int maxPending, MeterRegistry meters) {
     this.tls = tls;
     this.maxPending = maxPending;
-    this.threads =
-        new ThreadPoolExecutor(
-            THREADS,
-            THREADS,
-            1,
-            TimeUnit.SECONDS,
-            // Bounded by the pending connections, each of which has one task, and by the JWTs that
-            // may be checked at one time.
-            new LinkedBlockingQueue<>(),
-            WorkerThread.named("stele-handshake"));
-    threads.allowCoreThreadTimeOut(true);
-    queue = new HandshakeQueue(threads, threads.getQueue());
     refused =
         Counter.builder("stele.rejected")
             .description("Requests that were rejected or dropped")
             .tag("reason", "TLS_HANDSHAKE")
             .register(meters);
+  }
+
+  private static ThreadPoolExecutor pool(String name, int size) {
+    // The queue is bounded by the pending connections, each of which has one task, and by the JWTs
+    // that may be checked at one time.
+    ThreadPoolExecutor pool =
+        new ThreadPoolExecutor(
+            size, size, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), WorkerThread.named(name));
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
   }
 
   Executor threads() {
@@ -106,26 +117,40 @@ public final class TlsAcceptor implements AutoCloseable {
    * many handshakes are in progress.
    *
    * @param context null without TLS
-   * @param protocols the ALPN protocols, the preferred one first
+   * @param servesPeers whether other nodes call at this listener
    */
   boolean accept(
-      Channel channel, Connection connection, @Nullable ServerTls context, String... protocols) {
+      Channel channel, Connection connection, @Nullable ServerTls context, boolean servesPeers) {
     if (context == null) {
       connection.plaintext(required());
       return true;
     }
-    if (pending.incrementAndGet() > maxPending) {
-      pending.decrementAndGet();
+    boolean inReserve = !tryTake(pending, maxPending);
+    if (inReserve && !(servesPeers && tryTake(pendingInReserve, ConnectionLimiter.PEER_RESERVE))) {
       refused.increment();
       return false;
     }
-    channel.pipeline().addLast(new FirstByte(context, connection, protocols));
+    channel.pipeline().addLast(new FirstByte(context, connection, servesPeers, inReserve));
     return true;
+  }
+
+  private static boolean tryTake(AtomicInteger places, int max) {
+    return places.getAndUpdate(taken -> Math.min(max, taken + 1)) < max;
+  }
+
+  /** A search is enough, because a wrong answer only selects the wrong queue. */
+  private static boolean offersPeerProtocol(ByteBuf hello) {
+    int length = Math.min(hello.readableBytes(), HELLO_BYTES);
+    String name = PeerChannels.PEER_PROTOCOL;
+    return hello
+        .toString(hello.readerIndex(), length, StandardCharsets.ISO_8859_1)
+        .contains("h2" + (char) name.length() + name);
   }
 
   @Override
   public void close() {
     threads.shutdownNow();
+    peerThreads.shutdownNow();
   }
 
   /** Netty buffers all input while a task waits. A client sends almost none before the reply. */
@@ -161,15 +186,18 @@ public final class TlsAcceptor implements AutoCloseable {
   /** Waits for the client's first byte. */
   private final class FirstByte extends ChannelInboundHandlerAdapter {
     private final ServerTls context;
-    private final String[] protocols;
     private final Connection connection;
-    private final HandshakeQueue.Handshake tasks = queue.newHandshake();
+    private final boolean servesPeers;
 
-    private @Nullable SslHandler handshake;
+    /** Whether it is beyond the limit of handshakes, where only a peer may stay. */
+    private final boolean inReserve;
+
+    private @Nullable QueuedSslHandler handshake;
     private @Nullable ScheduledFuture<?> deadline;
 
-    FirstByte(ServerTls context, Connection connection, String[] protocols) {
-      this.protocols = protocols;
+    FirstByte(ServerTls context, Connection connection, boolean servesPeers, boolean inReserve) {
+      this.servesPeers = servesPeers;
+      this.inReserve = inReserve;
       this.context = context;
       this.connection = connection;
     }
@@ -185,7 +213,19 @@ public final class TlsAcceptor implements AutoCloseable {
                   },
                   HANDSHAKE.toMillis(),
                   TimeUnit.MILLISECONDS);
+      if (inReserve) {
+        ScheduledFuture<?> unused =
+            connection.schedule(
+                () -> refuseUnlessBegun(handler.channel()), ConnectionLimiter.PROBATION.toMillis());
+      }
       handler.fireChannelActive();
+    }
+
+    private void refuseUnlessBegun(Channel channel) {
+      if (handshake == null && connection.isEncrypted() && channel.isOpen()) {
+        refused.increment();
+        ChannelFuture unused = channel.close();
+      }
     }
 
     @Override
@@ -201,7 +241,15 @@ public final class TlsAcceptor implements AutoCloseable {
         handler.fireChannelRead(message);
         return;
       }
-      SslHandler begun = new QueuedSslHandler(context.serverEngine(protocols), tasks);
+      boolean isPeer = servesPeers && offersPeerProtocol(bytes);
+      if (inReserve && !isPeer) {
+        bytes.release();
+        refuseUnlessBegun(handler.channel());
+        return;
+      }
+      QueuedSslHandler begun =
+          new QueuedSslHandler(
+              context.serverEngine("h2", "http/1.1"), (isPeer ? peerQueue : queue).newHandshake());
       begun.setHandshakeTimeoutMillis(HANDSHAKE.toMillis());
       handshake = begun;
       handler.pipeline().addBefore(handler.name(), "tls", begun);
@@ -248,8 +296,10 @@ public final class TlsAcceptor implements AutoCloseable {
 
     @Override
     public void handlerRemoved(ChannelHandlerContext handler) {
-      pending.decrementAndGet();
-      tasks.end();
+      (inReserve ? pendingInReserve : pending).decrementAndGet();
+      if (handshake != null) {
+        handshake.tasks.end();
+      }
       ScheduledFuture<?> running = deadline;
       if (running != null) {
         running.cancel(false);

@@ -31,6 +31,7 @@ import io.grpc.Status;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
+import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -41,6 +42,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -263,6 +265,38 @@ final class TlsPortTest {
     own.learn(leader.address().api(), true);
 
     await().atMost(Duration.ofSeconds(30)).until(() -> plaintext.value() == 0);
+  }
+
+  @Test
+  void peerConnectsWhileClientsHoldAllHandshakeThreadsAndPlaces() throws Exception {
+    TestNode leader =
+        TestNode.secured(
+            "n1", TestNode.LIMITS.withConnections(8), authority.node("n1", Mode.REQUIRE));
+    nodes.add(leader);
+    NodeTls own = authority.node("n2", Mode.REQUIRE);
+    TestNode follower = TestNode.secured("n2", TestNode.LIMITS, own, leader.address());
+    nodes.add(follower);
+    TlsFiles alice = authority.client("alice");
+    CompletableFuture<Boolean> finished = new CompletableFuture<>();
+    try {
+      for (int i = 0; i < 3; i++) {
+        leader.server().connections.cryptography().execute(finished::join);
+      }
+      for (int i = 0; i < 3; i++) {
+        channel(leader, alice).getState(true);
+      }
+      Counter refused =
+          leader.meters.get("stele.rejected").tag("reason", "TLS_HANDSHAKE").counter();
+      await().atMost(Duration.ofSeconds(30)).until(() -> refused.count() > 0);
+
+      follower.standing = TestNode.following(Optional.of("n1"));
+      FactsGrpc.newBlockingStub(channel(follower, alice))
+          .withDeadlineAfter(Duration.ofSeconds(30))
+          .put(put("desired/a").build());
+      assertThat(leader.revision()).isEqualTo(1);
+    } finally {
+      finished.complete(true);
+    }
   }
 
   @Test

@@ -116,6 +116,16 @@ final class HandshakeQueueTest {
   }
 
   @Test
+  void callsAlternateWithHandshakesThatCameEarlierOrLater() {
+    StringBuilder order = new StringBuilder();
+    for (String kind : "h h c c c c c c c h h".split(" ", -1)) {
+      (kind.equals("c") ? queue : queue.newHandshake()).execute(() -> order.append(kind));
+    }
+    run(turns.size());
+    assertThat(order).hasToString("chchchchccc");
+  }
+
+  @Test
   void abandonedHandshakesLeaveTheQueue() {
     reconnect(500, 10, 10);
     run(200);
