@@ -67,7 +67,7 @@ public final class DiskSpaceMonitor {
   }
 
   private String why(FreeSpace.Least least, long pending) {
-    return "%s has %s free%s, and storage.reserve is %s: writes that add data are rejected until %s is free"
+    return "%s has %s free%s, and storage.reserve is %s: this node counts as full until %s is free"
         .formatted(
             least.place(),
             Sizes.print(least.bytes()),

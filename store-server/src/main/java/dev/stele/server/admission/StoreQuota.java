@@ -97,7 +97,7 @@ public final class StoreQuota {
   private String message() {
     return "the keys and values have reached the quota of "
         + bytes()
-        + " bytes, so new data is rejected: delete keys"
+        + " bytes, so new data is rejected while this node leads: delete keys"
         + otherRemedy();
   }
 
