@@ -84,6 +84,14 @@ final class EtcdFlagsTest {
   }
 
   @Test
+  void theRetentionThatTheGuideGivesQuietWatchesLeavesOnlyTheSizeLimit() throws Exception {
+    StoreConfig config = load("--auto-compaction-retention=8760h", Map.of()).config();
+
+    assertThat(config.compaction().keepAge()).hasDays(365);
+    assertThat(config.compaction().keepRevisions()).isZero();
+  }
+
+  @Test
   void readsVariablesAndLowersLimitsToStelesCeilings() throws Exception {
     LoadedConfig loaded =
         load(
