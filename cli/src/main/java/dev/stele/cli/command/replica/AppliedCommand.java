@@ -15,6 +15,7 @@ import dev.stele.client.AppliedReport.Watcher;
 import dev.stele.client.Keys;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import dev.stele.server.api.text.KeyText;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -82,12 +83,12 @@ public final class AppliedCommand extends StoreCommand {
     query = Require.valid("--revision", () -> AppliedQuery.of(revision));
     query = query.expecting(expected.toArray(String[]::new));
     if (selector != null) {
-      String prefix = selector;
+      String prefix = KeyText.stored(selector);
       query = Require.valid("--selector", () -> query.selector(Selector.prefix(prefix)));
     }
     Require.notBoth("--key", "--selector", key != null && selector != null);
     if (key != null) {
-      String only = key;
+      String only = KeyText.stored(key);
       query = Require.valid("--key", () -> query.selector(Selector.key(Keys.raw(only))));
     }
     query = Require.valid("--wait", this::enough);

@@ -25,6 +25,7 @@ import dev.stele.client.replica.Replica;
 import dev.stele.client.replica.ReplicaBuilder;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.client.replica.Verdict;
+import dev.stele.server.api.text.KeyText;
 import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.SnapshotPlace;
@@ -93,9 +94,11 @@ public final class ReplicaRunCommand extends StoreCommand {
 
     Selector selector() {
       if (key != null) {
-        return Selector.key(Keys.raw(key));
+        return Selector.key(Keys.raw(KeyText.stored(key)));
       }
-      return prefix == null || prefix.isEmpty() ? Selector.all() : Selector.prefix(prefix);
+      return prefix == null || prefix.isEmpty()
+          ? Selector.all()
+          : Selector.prefix(KeyText.stored(prefix));
     }
   }
 
