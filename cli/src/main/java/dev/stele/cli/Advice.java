@@ -101,8 +101,7 @@ final class Advice {
           case "cluster ALREADY_EXISTS" -> "A new node needs an unused id and addresses. " + NODES;
           case "cluster NOT_FOUND", "cluster LIMIT_REACHED" -> NODES;
           case "kind COMPARE_FAILED", "kind ALREADY_EXISTS", "kind NOT_FOUND" -> KINDS;
-          case "get UNKNOWN_KIND", "history UNKNOWN_KIND" ->
-              step(reason) + " For an etcd key, add --etcd.";
+
           case "lease NOT_FOUND" -> "'stele lease list' shows the held leases.";
           case "lease LEASE_HELD" ->
               "Queue for the lease with --wait, or see its holder with 'stele lease show NAME'.";

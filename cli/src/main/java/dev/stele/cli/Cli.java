@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.stele.cli.auth.AuthCommand;
 import dev.stele.cli.auth.TenantCommands;
 import dev.stele.cli.command.cert.CertCommand;
@@ -11,11 +13,13 @@ import dev.stele.cli.command.cluster.HashCommand;
 import dev.stele.cli.command.context.ContextCommand;
 import dev.stele.cli.command.fact.DeleteCommand;
 import dev.stele.cli.command.fact.DiffCommand;
+import dev.stele.cli.command.fact.EditCommand;
 import dev.stele.cli.command.fact.ExportCommand;
 import dev.stele.cli.command.fact.GetCommand;
 import dev.stele.cli.command.fact.HistoryCommand;
 import dev.stele.cli.command.fact.ImportCommand;
 import dev.stele.cli.command.fact.ListCommand;
+import dev.stele.cli.command.fact.PatchCommand;
 import dev.stele.cli.command.fact.PutCommand;
 import dev.stele.cli.command.fact.RevertCommand;
 import dev.stele.cli.command.fact.TxnCommand;
@@ -34,7 +38,11 @@ import dev.stele.cli.etcd.EtcdCommand;
 import dev.stele.cli.server.ConfigCommand;
 import dev.stele.cli.server.RehearseCommand;
 import dev.stele.cli.server.ServerCommand;
+import dev.stele.cli.suggest.Suggestions;
 import dev.stele.server.api.etcd.EtcdHeaders;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -49,21 +57,23 @@ public final class Cli {
   /** In the order in which the help lists them. */
   private static final List<String> NAMES =
       List.of(
+          "put",
+          "get",
+          "list",
+          "patch",
+          "edit",
+          "delete",
+          "watch",
+          "history",
+          "diff",
+          "revert",
+          "txn",
+          "export",
+          "import",
           "dev",
           "demo",
           "server",
           "rehearse",
-          "put",
-          "get",
-          "list",
-          "history",
-          "watch",
-          "delete",
-          "txn",
-          "export",
-          "import",
-          "diff",
-          "revert",
           "kind",
           "lease",
           "member",
@@ -91,13 +101,58 @@ public final class Cli {
   public static int run(Terminal terminal, String... args) {
     Callable<Integer> plain = plain(terminal, args);
     if (plain != null) {
-      return PlainArguments.run(plain, terminal, args);
+      return PlainArguments.run(plain, errors(terminal, args));
     }
-    return CommandRunner.run(terminal, unused -> selectable(args), args);
+    return runParsed(terminal, args);
+  }
+
+  /** The same, always with picocli. */
+  static int runParsed(Terminal terminal, String[] args) {
+    return CommandRunner.run(
+        parser(terminal, args), terminal, errors(terminal, args), Aliases.expand(args));
+  }
+
+  private static CommandLine parser(Terminal terminal, String[] args) {
+    return CommandRunner.equip(terminal, selectable(Aliases.expand(args)));
+  }
+
+  static ErrorReport errors(Terminal terminal, String... args) {
+    List<String> expanded = List.of(Aliases.expand(args));
+    // These take etcd's own flags, or are not typed by hand.
+    if (args.length == 0 || args[0].equals("etcd") || args[0].equals("server")) {
+      return new ErrorReport(terminal, expanded);
+    }
+    return new ErrorReport(
+        terminal,
+        expanded,
+        (reason, message) ->
+            new Suggestions(
+                    List.of(args),
+                    words -> parser(terminal, words),
+                    read -> quietly(terminal, read))
+                .after(reason, message));
+  }
+
+  /** Runs a command, and returns its result or its error. */
+  private static String quietly(Terminal terminal, String[] args) {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    PrintStream out = new PrintStream(bytes, true, UTF_8);
+    Terminal quiet =
+        new Terminal(
+            out,
+            out,
+            InputStream.nullInputStream(),
+            terminal.environment(),
+            terminal.directory(),
+            false,
+            terminal.stores());
+    CommandRunner.run(quiet, unused -> selectable(args), args);
+    return bytes.toString(UTF_8);
   }
 
   /** The parsed command, if its arguments can be parsed without picocli; otherwise null. */
-  static @Nullable Callable<Integer> plain(Terminal terminal, String... args) {
+  static @Nullable Callable<Integer> plain(Terminal terminal, String... typed) {
+    String[] args = Aliases.expand(typed);
     if (args.length == 1 && args[0].equals("--version")) {
       return () -> {
         terminal.out().println(ProgramVersion.text());
@@ -158,6 +213,8 @@ public final class Cli {
       case "put" -> PutCommand.class;
       case "get" -> GetCommand.class;
       case "list" -> ListCommand.class;
+      case "patch" -> PatchCommand.class;
+      case "edit" -> EditCommand.class;
       case "history" -> HistoryCommand.class;
       case "watch" -> WatchCommand.class;
       case "delete" -> DeleteCommand.class;

@@ -7,9 +7,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.logging.Level;
 import java.util.logging.Logger;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.HelpCommand;
@@ -33,6 +35,11 @@ public final class CommandRunner {
   @Command(
       name = "stele",
       header = "A Raft-backed metadata store for control planes.",
+      description = {
+        "",
+        "Aliases: ls (list), rm and del (delete), status (cluster status), whoami (auth whoami), lock (lease hold --ttl 15s --wait 24h), version.",
+        ""
+      },
       synopsisSubcommandLabel = "COMMAND",
       mixinStandardHelpOptions = true,
       versionProvider = Version.class,
@@ -66,13 +73,18 @@ public final class CommandRunner {
    * @param commands supplies all commands, each below {@link #root}
    */
   public static void main(String[] args, Function<Terminal, CommandLine> commands) {
+    main(args, (terminal, given) -> run(terminal, commands, given));
+  }
+
+  /** The same, where {@code command} returns the exit code. */
+  static void main(String[] args, BiFunction<Terminal, String[], Integer> command) {
     boolean runsNode = String.join(" ", args).matches("(?s)(server|etcd serve)( .*)?");
     // gRPC logs here; the server bridges it to its own log.
     ROOT_LOG.setLevel(runsNode ? Level.WARNING : Level.OFF);
     Terminal terminal = Terminal.system();
     int code;
     try {
-      code = run(terminal, commands, GivenArguments.of(args));
+      code = command.apply(terminal, GivenArguments.of(args));
     } catch (CliException unreadable) {
       code = new ErrorReport(terminal, List.of(args)).report(unreadable);
     }
@@ -82,8 +94,14 @@ public final class CommandRunner {
   /** Runs one command and returns its exit code. */
   public static int run(
       Terminal terminal, Function<Terminal, CommandLine> commands, String... args) {
-    CommandLine all = equip(terminal, commands.apply(terminal));
-    ErrorReport errors = new ErrorReport(terminal, List.of(args));
+    return run(
+        equip(terminal, commands.apply(terminal)),
+        terminal,
+        new ErrorReport(terminal, List.of(args)),
+        args);
+  }
+
+  static int run(CommandLine all, Terminal terminal, ErrorReport errors, String... args) {
     all.setParameterExceptionHandler((problem, words) -> errors.report(usage(problem)));
     all.setExecutionExceptionHandler((failure, command, parsed) -> errors.report(failure));
     all.setExecutionStrategy(parsed -> execute(terminal, parsed));
@@ -142,7 +160,20 @@ public final class CommandRunner {
     }
   }
 
+  /** picocli reads Consul's {@code -http-addr} as {@code -h}, and would exit with code 0. */
+  public static void requireMeantHelp(ParseResult parsed) {
+    List<String> given = parsed.originalArgs();
+    for (CommandLine command : parsed.asCommandLineList()) {
+      if (command.isUsageHelpRequested()
+          && Stream.of("-h", "-help", "--help").noneMatch(given::contains)
+          && !command.getUnmatchedArguments().isEmpty()) {
+        throw new ParameterException(command, "Unknown option: long options start with two dashes");
+      }
+    }
+  }
+
   private static int execute(Terminal terminal, ParseResult parsed) {
+    requireMeantHelp(parsed);
     ParseResult last = parsed;
     while (last.hasSubcommand()) {
       last = last.subcommand();

@@ -45,9 +45,15 @@ final class ErrorReport {
 
   private final Terminal terminal;
   private final List<String> arguments;
+  private final Suggester suggester;
 
   /** For the command with these arguments. */
   ErrorReport(Terminal terminal, List<String> arguments) {
+    this(terminal, arguments, (reason, message) -> Optional.empty());
+  }
+
+  ErrorReport(Terminal terminal, List<String> arguments, Suggester suggester) {
+    this.suggester = suggester;
     this.terminal = terminal;
     this.arguments = arguments;
   }
@@ -161,6 +167,17 @@ final class ErrorReport {
     return text.toString();
   }
 
+  /** Whether the arguments are at fault, and the error has no advice of its own. */
+  private static boolean isMistake(ErrorType type) {
+    return type.equals(ErrorType.of(Reason.INVALID_FIELD))
+        || type.equals(ErrorType.of(Reason.UNKNOWN_KIND));
+  }
+
+  private String advice(Suggester.Suggestion suggestion) {
+    String note = ("Nothing was changed. " + suggestion.note()).strip();
+    return Printable.of(redacted(note)) + "\n       Try: " + redacted(suggestion.line());
+  }
+
   /** More specific advice replaces the general advice for one of the store's reasons. */
   private String advice(ErrorType type, String message) {
     return Arrays.stream(Reason.values())
@@ -171,17 +188,28 @@ final class ErrorReport {
   }
 
   private int report(ErrorType type, String full, @Nullable String field, boolean mayHaveHappened) {
-    String message = redacted(full);
+    Optional<Suggester.Suggestion> suggestion =
+        isMistake(type) ? suggester.after(type.reason(), full) : Optional.empty();
+    // A guess by spelling, or the store's general advice, would contradict the suggestion.
+    String message =
+        redacted(
+            suggestion.isEmpty() || isJson()
+                ? full
+                : full.replaceFirst("; (did you mean .*\\?|`stele kind set .*)", ""));
     if (isJson()) {
       ObjectNode error = Json.object().put("reason", type.reason()).put("message", message);
       if (field != null) {
         error.put("field", field);
       }
-      terminal.err().println(Json.write(error.put("mayHaveHappened", mayHaveHappened)));
+      error.put("mayHaveHappened", mayHaveHappened);
+      suggestion.ifPresent(it -> error.put("suggestion", redacted(it.line())));
+      terminal.err().println(Json.write(error));
     } else {
       String where = field == null || message.contains(field) ? "" : field + ": ";
       terminal.err().println("stele: " + type.reason() + ": " + where + Printable.lines(message));
-      terminal.err().println("       " + advice(type, message));
+      terminal
+          .err()
+          .println("       " + suggestion.map(this::advice).orElseGet(() -> advice(type, message)));
     }
     terminal.err().flush();
     return type.exitCode();

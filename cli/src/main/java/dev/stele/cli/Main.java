@@ -16,9 +16,9 @@ public final class Main {
       silenceLibraries();
       // All output is written, and nothing waits for the exit. System.exit searches every library
       // on the class path for a logger, which takes 0.1 s.
-      Runtime.getRuntime().halt(PlainArguments.run(plain, terminal, args));
+      Runtime.getRuntime().halt(PlainArguments.run(plain, Cli.errors(terminal, args)));
     }
-    CommandRunner.main(args, unused -> Cli.selectable(args));
+    CommandRunner.main(args, Cli::runParsed);
   }
 
   /**

@@ -4,7 +4,6 @@ package dev.stele.cli;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -18,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PlainArguments {
   /** Options without a value. */
-  private static final Set<String> FLAGS = Set.of("--raw", "--local", "--keys-only", "--if-absent");
+  private static final Set<String> FLAGS =
+      Set.of("--raw", "--value", "--local", "--keys-only", "--if-absent");
 
   private static final Pattern NUMBER = Pattern.compile("\\d{1,9}");
 
@@ -57,8 +57,7 @@ public final class PlainArguments {
   }
 
   /** Runs a parsed command and returns its exit code. */
-  static int run(Callable<Integer> command, Terminal terminal, String... args) {
-    ErrorReport errors = new ErrorReport(terminal, List.of(args));
+  static int run(Callable<Integer> command, ErrorReport errors) {
     int code;
     try {
       code = command.call();

@@ -48,9 +48,9 @@ public final class ShortCommands {
       Callable<Integer> plain = Main.plain(terminal, args);
       if (plain != null) {
         Main.silenceLibraries();
-        PlainArguments.run(plain, terminal, args);
+        PlainArguments.run(plain, Cli.errors(terminal, args));
       } else {
-        CommandRunner.run(terminal, unused -> Cli.selectable(args), args);
+        Cli.runParsed(terminal, args);
       }
     }
     try (StoreClient store = StoreClient.connect(System.getenv(Target.ENDPOINTS_VARIABLE))) {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import dev.stele.cli.output.ShellWords;
 import dev.stele.client.StoreClient;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +40,13 @@ public abstract class StoreCommand extends OutputCommand {
 
   /** Runs the command. Returns its exit code. */
   protected abstract int run(StoreClient client) throws Exception;
+
+  /** Another command for the same cluster, to paste into a shell. */
+  protected final String commandLine(String... words) {
+    List<String> all = new ArrayList<>(List.of(words));
+    all.addAll(store.given());
+    return "stele " + ShellWords.join(all);
+  }
 
   /** The request timeout. */
   protected final Duration timeout() {

@@ -3,6 +3,8 @@ package dev.stele.cli;
 
 import dev.stele.client.StoreClient;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -86,6 +88,18 @@ public final class StoreOptions {
       throw CliException.badInput(
           message.contains("imeout") ? "--timeout" : "--endpoints", message);
     }
+  }
+
+  /** The arguments that chose the cluster and the credentials. */
+  List<String> given() {
+    List<String> words = new ArrayList<>(tls.arguments());
+    if (endpoints != null) {
+      words.add("--endpoints=" + endpoints);
+    }
+    if (context != null) {
+      words.add("--context=" + context);
+    }
+    return words;
   }
 
   /** The request timeout. */

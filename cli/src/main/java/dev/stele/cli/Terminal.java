@@ -10,6 +10,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -75,6 +76,20 @@ public record Terminal(
   /** Resolves the path against the command's working directory. */
   public Path resolve(Path path) {
     return directory.resolve(path).normalize();
+  }
+
+  /** Prepares a program of the user's, in this directory and environment. */
+  public ProcessBuilder program(List<String> words) {
+    ProcessBuilder program = new ProcessBuilder(words).directory(directory.toFile()).inheritIO();
+    // An inherited variable keeps its bytes, even if they are not text.
+    environment.forEach(
+        (name, value) -> {
+          if (!value.equals(System.getenv(name))) {
+            program.environment().put(name, value);
+          }
+        });
+    CallersLocale.restore(program.environment());
+    return program;
   }
 
   /** Prints progress or a warning on standard error. */

@@ -4,7 +4,9 @@ package dev.stele.cli;
 import static dev.stele.cli.ClientFileArguments.CA;
 import static dev.stele.cli.ClientFileArguments.given;
 
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -63,6 +65,21 @@ public final class TlsOptions {
     return files(terminal)
         .or(() -> orVariables ? ClientFileArguments.ofVariables(terminal) : Optional.empty())
         .map(files -> ClientFileArguments.withoutPipes(files, terminal));
+  }
+
+  /** The options that were given. */
+  List<String> arguments() {
+    return Stream.of(
+            option("--ca", ca),
+            option("--cert", cert),
+            option("--cert-key", key),
+            option("--token-file", token))
+        .flatMap(Optional::stream)
+        .toList();
+  }
+
+  private static Optional<String> option(String name, @Nullable String value) {
+    return Optional.ofNullable(value).map(given -> name + "=" + given);
   }
 
   void take(PlainArguments given) {

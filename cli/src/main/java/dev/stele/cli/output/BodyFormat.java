@@ -154,7 +154,8 @@ public final class BodyFormat {
         || decode(kind, one).equals(BodyFormat::compareValues, decode(kind, other));
   }
 
-  private static int compareValues(JsonNode one, JsonNode other) {
+  /** Zero if two scalars are equal, however a number is spelled. */
+  public static int compareValues(JsonNode one, JsonNode other) {
     if (one.isNumber() && other.isNumber()) {
       return one.decimalValue().compareTo(other.decimalValue());
     }

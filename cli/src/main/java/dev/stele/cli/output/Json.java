@@ -6,6 +6,10 @@ import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParseException;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.PrettyPrinter;
+import com.fasterxml.jackson.core.util.DefaultIndenter;
+import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
+import com.fasterxml.jackson.core.util.Separators;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.BaseJsonNode;
@@ -23,6 +27,7 @@ import java.math.BigInteger;
 import java.util.Collection;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Reads and writes the JSON of the command line. Fields keep the order in which they were set. */
 public final class Json {
@@ -65,9 +70,24 @@ public final class Json {
 
   /** One line, without a line end. */
   public static String write(JsonNode node) {
+    return text(node, null);
+  }
+
+  /** Indented, with a line end. */
+  public static String pretty(JsonNode node) {
+    Separators separators =
+        Separators.createDefaultInstance().withObjectFieldValueSpacing(Separators.Spacing.AFTER);
+    DefaultIndenter lines = new DefaultIndenter("  ", "\n");
+    return text(
+            node,
+            new DefaultPrettyPrinter(separators).withObjectIndenter(lines).withArrayIndenter(lines))
+        + "\n";
+  }
+
+  private static String text(JsonNode node, @Nullable PrettyPrinter layout) {
     StringWriter text = new StringWriter();
     try (JsonGenerator generator = FACTORY.createGenerator(text)) {
-      write(node, generator);
+      write(node, generator.setPrettyPrinter(layout));
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);
     }

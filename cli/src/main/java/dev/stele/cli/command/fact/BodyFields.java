@@ -3,9 +3,11 @@ package dev.stele.cli.command.fact;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
+import dev.stele.server.api.text.Values;
 import dev.stele.server.boot.config.SavedText;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -61,7 +63,16 @@ final class BodyFields {
    *
    * @param isBytes whether a kind is of type bytes; asked only if the answer matters
    */
-  static byte[] bytes(String kind, JsonPath field, Predicate<String> isBytes) {
+  static byte[] bytes(String key, JsonPath field, Predicate<String> isBytes) {
+    byte[] body = asGiven(BodyFormat.kindOf(key), field, isBytes);
+    try {
+      return Values.withStoredRules(key, ByteString.copyFrom(body)).toByteArray();
+    } catch (IllegalArgumentException typo) {
+      throw field.wrong(String.valueOf(typo.getMessage()));
+    }
+  }
+
+  private static byte[] asGiven(String kind, JsonPath field, Predicate<String> isBytes) {
     if (field.name().equals(BASE64)) {
       return base64(field);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
+import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
@@ -8,7 +9,6 @@ import dev.stele.cli.output.Json;
 import dev.stele.client.Deleted;
 import dev.stele.client.Expect;
 import dev.stele.client.Facts;
-import dev.stele.client.Keys;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -34,8 +35,10 @@ import picocli.CommandLine.Parameters;
       "  stele delete desired/prod/ --prefix"
     })
 public final class DeleteCommand extends StoreCommand {
-  @Parameters(paramLabel = "KEY", description = "kind/name, or a prefix with --prefix.")
+  @Parameters(paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
+
+  @Mixin private EtcdOption etcd = new EtcdOption();
 
   @Option(names = "--prefix", description = "Delete every fact whose key begins with KEY.")
   private boolean prefix;
@@ -56,6 +59,11 @@ public final class DeleteCommand extends StoreCommand {
   @Override
   protected void prepare() {
     Require.notBoth("--if-revision", "--prefix", prefix && revision != null);
+    if (prefix && (key.equals("/") || (key.isEmpty() && etcd.prefix(key).isEtcd()))) {
+      throw CliException.badInput(
+          "KEY",
+          "'" + key + "' may come from an unset variable; if you mean it, write etcd:" + key);
+    }
   }
 
   @Override
@@ -72,10 +80,10 @@ public final class DeleteCommand extends StoreCommand {
 
   private CompletableFuture<Deleted> delete(Facts facts) {
     if (prefix) {
-      return facts.deleteAll(Selector.prefix(key));
+      return facts.deleteAll(Selector.prefix(etcd.prefix(key).prefix()));
     }
     return revision == null
-        ? facts.delete(Keys.raw(key))
-        : facts.delete(Keys.raw(key), Expect.revision(revision));
+        ? facts.delete(etcd.key(key))
+        : facts.delete(etcd.key(key), Expect.revision(revision));
   }
 }

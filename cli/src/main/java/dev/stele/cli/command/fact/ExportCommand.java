@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -43,6 +44,8 @@ public final class ExportCommand extends StoreCommand {
       arity = "0..1",
       description = "Only keys that start with it (default: all facts, and the kinds' policies).")
   private String prefix = "";
+
+  @Mixin private EtcdOption etcd = new EtcdOption();
 
   @Option(
       names = "--out",
@@ -80,7 +83,7 @@ public final class ExportCommand extends StoreCommand {
   }
 
   private long export(StoreClient client, ReadMode mode, OutputStream out) throws IOException {
-    Selector selector = prefix.isEmpty() ? Selector.all() : Selector.prefix(prefix);
+    Selector selector = etcd.prefix(prefix).selector();
     ListOptions options = ListOptions.defaults().mode(mode);
     try (FactProgress progress = new FactProgress(terminal())) {
       while (true) {

@@ -18,6 +18,7 @@ import dev.stele.client.TxnResult;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.KindPolicy.BodyType;
+import dev.stele.server.core.model.KindNames;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
@@ -125,6 +126,11 @@ public final class FactJson {
     JsonNode of(Fact<byte[]> fact) {
       String kind = BodyFormat.kindOf(fact.key().text());
       boolean builtIn = BodyFormat.isBuiltIn(kind);
+      if (kind.equals(KindNames.ETCD)) {
+        JsonNode shown = BodyFormat.decode(kind, fact.body());
+        // A value that only looks like base64's wrapper would be read back as other bytes.
+        return BodyFields.isWrapped(shown) ? BodyFormat.base64(fact.body()) : shown;
+      }
       return !builtIn && bytes.computeIfAbsent(kind, this::isBytes)
           ? BodyFormat.base64(fact.body())
           : BodyFormat.decode(kind, fact.body());

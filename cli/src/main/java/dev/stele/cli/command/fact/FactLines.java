@@ -11,6 +11,7 @@ import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.JsonTrees;
 import dev.stele.client.Fact;
+import dev.stele.server.api.text.KeyText;
 import dev.stele.server.boot.config.SavedText;
 import java.io.BufferedInputStream;
 import java.io.BufferedReader;
@@ -51,11 +52,7 @@ final class FactLines {
    * @param body the field with its body
    * @param leased whether it is a lease, or bound to one
    */
-  record Line(String place, String key, JsonPath body, boolean leased) {
-    String kind() {
-      return BodyFormat.kindOf(key);
-    }
-  }
+  record Line(String place, String key, JsonPath body, boolean leased) {}
 
   /** Receives the facts of a file. */
   interface LineConsumer {
@@ -116,7 +113,7 @@ final class FactLines {
       throw fact.required("key").wrong("has an unpaired surrogate");
     }
     boolean leased = fact.node().hasNonNull("lease") || key.startsWith("lease/");
-    return new Line(fact.path(), key, body, leased);
+    return new Line(fact.path(), KeyText.stored(key), body, leased);
   }
 
   /** UTF-8, or the UTF-16 that a redirection in Windows PowerShell writes. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
@@ -10,7 +11,7 @@ import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
-import dev.stele.cli.output.Json;
+import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.Got;
@@ -36,17 +37,18 @@ import picocli.CommandLine.Parameters;
     footer = {
       "  stele get desired/prod/web",
       "  stele get desired/prod/web -o json",
-      "  stele get desired/prod/web --at 7",
+      "  stele get config/web --value > web.json",
       "  stele get desired/prod/web --at 10m",
       "  stele get blobs/logo --raw > logo.png",
       "  stele get desired/prod/web --local"
     })
 public final class GetCommand extends StoreCommand {
-  @Parameters(paramLabel = "KEY", description = "kind/name, or an etcd key that starts with /.")
+  private static final int PREVIEW_CHARS = 80;
+
+  @Parameters(paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
 
-  @Option(names = "--etcd", description = "KEY is an etcd key, although it does not start with /.")
-  private boolean etcd;
+  @Mixin private EtcdOption etcd = new EtcdOption();
 
   @Mixin private ReadOptions read = new ReadOptions();
 
@@ -55,24 +57,31 @@ public final class GetCommand extends StoreCommand {
       description = "Write the body's bytes as they are stored, and nothing else.")
   private boolean raw;
 
+  @Option(
+      names = "--value",
+      description = "Write only the value, as 'put' took it: for a config, its document.")
+  private boolean value;
+
   @Override
   protected void take(PlainArguments given) {
     super.take(given);
     key = given.word();
     read.take(given);
     raw = given.flag("--raw");
-    etcd = given.flag("--etcd");
+    value = given.flag("--value");
   }
 
   @Override
   protected void prepare() {
     Require.notBoth("--raw", "-o json", raw && isJson());
+    Require.notBoth("--value", "-o json", value && isJson());
+    Require.notBoth("--value", "--raw", value && raw);
   }
 
   @Override
   protected int run(StoreClient client) throws Exception {
     ReadMode mode = read.mode(client, terminal());
-    Got<byte[]> got = await(client.facts().raw().get(KeyScope.key(key, etcd), mode));
+    Got<byte[]> got = await(client.facts().raw().get(etcd.key(key), mode));
     ResponseInfo info = got.info();
     Fact<byte[]> fact =
         got.fact()
@@ -86,8 +95,8 @@ public final class GetCommand extends StoreCommand {
                                 ? "revision " + at.revision()
                                 : place(info)),
                         "key"));
-    if (raw) {
-      terminal().out().write(fact.body(), 0, fact.body().length);
+    if (raw || value) {
+      terminal().out().writeBytes(raw ? fact.body() : FactValues.of(fact));
       return ExitCode.OK;
     }
     FactJson json = new FactJson(new BodyViews(client));
@@ -101,13 +110,33 @@ public final class GetCommand extends StoreCommand {
       }
       print(node);
     } else {
-      print(Json.write(json.fact(fact).get("body")));
+      JsonNode body = json.fact(fact).get("body");
+      print(body);
       print(about(fact));
       if (read.isLocal()) {
         print("as of " + place(info));
       }
+      noteValue(fact, body);
     }
     return ExitCode.OK;
+  }
+
+  /** Scripts parse the base64 on standard output, so the help for people goes to standard error. */
+  private void noteValue(Fact<byte[]> fact, JsonNode body) {
+    boolean isConfig = BodyFormat.kindOf(fact.key().text()).equals(FactValues.CONFIG);
+    String text =
+        isConfig || BodyFields.isWrapped(body)
+            ? FactValues.text(FactValues.of(fact)).orElse("").strip()
+            : "";
+    if (text.isEmpty()) {
+      return;
+    }
+    terminal().out().flush();
+    // etcd's clients store passwords, which must stay out of a script's log.
+    boolean isShown = text.length() <= PREVIEW_CHARS && (isConfig || terminal().interactive());
+    note(
+        "add --value to print the value without base64"
+            + (isShown ? ": " + Printable.of(text) : ""));
   }
 
   private static String about(Fact<byte[]> fact) {

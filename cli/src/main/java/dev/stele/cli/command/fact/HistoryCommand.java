@@ -38,11 +38,10 @@ public final class HistoryCommand extends StoreCommand {
   /** The server's maximum page size. */
   private static final int PAGE_MAX_CHANGES = 1_000;
 
-  @Parameters(paramLabel = "KEY", description = "kind/name, or an etcd key that starts with /.")
+  @Parameters(paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
 
-  @Option(names = "--etcd", description = "KEY is an etcd key, although it does not start with /.")
-  private boolean etcd;
+  @Mixin private EtcdOption etcd = new EtcdOption();
 
   @Mixin private ReadOptions read = new ReadOptions();
 
@@ -66,8 +65,7 @@ public final class HistoryCommand extends StoreCommand {
     do {
       int left = Math.min(limit - changes.size(), PAGE_MAX_CHANGES);
       HistoryOptions options = new HistoryOptions(mode, left, next);
-      HistoryPage<byte[]> page =
-          await(client.facts().raw().history(KeyScope.key(key, etcd), options));
+      HistoryPage<byte[]> page = await(client.facts().raw().history(etcd.key(key), options));
       changes.addAll(page.changes());
       next = page.next();
     } while (next.isPresent() && changes.size() < limit);

@@ -12,6 +12,7 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.SteleException;
+import dev.stele.server.api.text.KeyText;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Map;
@@ -28,7 +29,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Checks the whole file first. Then it writes the facts that are missing or different, in"
           + " batches, and deletes nothing. If it stops halfway (exit code 4), run it again.",
-      "Leases, and facts that are bound to one, are skipped: only their holders can write them."
+      "Leases, and facts that are bound to one in the file or in the store, are skipped: only their holders can write them."
     },
     footer = {
       "  stele import all.jsonl --dry-run",
@@ -51,7 +52,7 @@ public final class ImportCommand extends StoreCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    ImportPlan plan = new ImportPlan(client, file, prefix);
+    ImportPlan plan = new ImportPlan(client, file, KeyText.stored(prefix));
     try (FactProgress progress = new FactProgress(terminal())) {
       plan.make(progress);
       if (!dryRun) {

@@ -86,7 +86,7 @@ final class ImportPlan {
     return new Write(
         line.place(),
         Keys.raw(line.key()),
-        BodyFields.bytes(line.kind(), line.body(), policies::isBytes),
+        BodyFields.bytes(line.key(), line.body(), policies::isBytes),
         OptionalLong.empty());
   }
 
@@ -159,13 +159,18 @@ final class ImportPlan {
     }
   }
 
+  private static Action action(Fact<byte[]> stored, Write put) {
+    if (Arrays.equals(stored.body(), put.body())) {
+      return Action.UNCHANGED;
+    }
+    // A put would unbind the fact, which would then outlive its holder.
+    return stored.lease().isPresent() ? Action.SKIP : Action.UPDATE;
+  }
+
   private void compare(Read read, WriteCheck checks, FactProgress progress)
       throws InterruptedException {
     Write put = read.put();
-    Action action =
-        stored(read)
-            .map(fact -> Arrays.equals(fact.body(), put.body()) ? Action.UNCHANGED : Action.UPDATE)
-            .orElse(Action.CREATE);
+    Action action = stored(read).map(fact -> action(fact, put)).orElse(Action.CREATE);
     actions.put(put.key().text(), action);
     counts.merge(action, 1L, Long::sum);
     if (action.writes()) {

@@ -1,33 +1,60 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
+import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.Selector;
+import dev.stele.server.api.text.KeyText;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
+import java.util.Optional;
 
 /**
  * The keys under a prefix, or one key.
  *
  * @param prefix of the facts' keys
- * @param isEtcd whether the user named etcd keys, and expects to see them
+ * @param form in which the user named the keys, and expects to see them
  * @param isExact whether the prefix is the whole key
  */
-record KeyScope(String prefix, boolean isEtcd, boolean isExact) {
-  static final String ETCD_KEYS = EtcdKeys.ALL.from().toUtf8();
+record KeyScope(String prefix, Form form, boolean isExact) {
+  static final String ETCD_KEYS = KeyText.STORED_ETCD;
 
   private static final String PERMISSIONS = KindNames.AUTH + "/";
 
-  /** No fact's key starts with a slash, and most etcd keys do. */
+  /** The forms of {@link KeyText}. */
+  enum Form {
+    STORED,
+    /** An etcd key as etcd's clients write it. */
+    BARE,
+    /** With {@code etcd:}. */
+    MARKED
+  }
+
   static KeyScope of(String given, boolean etcd, boolean isExact) {
-    boolean isEtcd = etcd || given.startsWith("/");
-    boolean needsEncoding = isEtcd && !given.startsWith(ETCD_KEYS);
+    if (etcd || given.startsWith("/")) {
+      return new KeyScope(
+          given.startsWith(ETCD_KEYS) ? given : KeyText.storedEtcd(given), Form.BARE, isExact);
+    }
     return new KeyScope(
-        needsEncoding ? EtcdKeys.encode(Bytes.utf8(given)).toString() : given, isEtcd, isExact);
+        KeyText.stored(given), KeyText.isEtcd(given) ? Form.MARKED : Form.STORED, isExact);
+  }
+
+  boolean isEtcd() {
+    return form != Form.STORED;
+  }
+
+  /** A note for a prefix that is valid, but probably lacks its kind. */
+  Optional<String> doubt() {
+    return prefix.isEmpty() || prefix.contains("/") || BodyFormat.isBuiltIn(prefix)
+        ? Optional.empty()
+        : Optional.of(
+            Printable.of(
+                "'%1$s' selects the kinds that start with it; for keys, write config/%1$s or etcd:%1$s"
+                    .formatted(prefix)));
   }
 
   /** The inverse of {@link #shown} and {@link #printed}. */
@@ -55,8 +82,8 @@ record KeyScope(String prefix, boolean isEtcd, boolean isExact) {
 
   /** The key as the user knows it. An etcd key that is not text keeps the key of its fact. */
   String shown(FactKey<?> key) {
-    if (!isEtcd) {
-      return key.text();
+    if (form != Form.BARE) {
+      return form == Form.MARKED ? KeyText.shown(key.text()) : key.text();
     }
     Bytes decoded = EtcdKeys.decode(Key.trusted(Bytes.utf8(key.text())));
     String text = decoded.toUtf8();

@@ -6,6 +6,7 @@ import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.KindPolicy.BodyType;
+import dev.stele.server.core.model.KindNames;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -26,10 +27,11 @@ final class KindPolicies {
 
   /** Fails if the policy cannot be read, since a wrong guess would corrupt a body. */
   boolean isBytes(String kind) {
-    return known
-        .computeIfAbsent(
-            kind, name -> client.facts().get(Keys.kind(name)).join().fact().map(Fact::body))
-        .map(policy -> policy.bodyType() == BodyType.BYTES)
-        .orElse(false);
+    return kind.equals(KindNames.ETCD)
+        || known
+            .computeIfAbsent(
+                kind, name -> client.facts().get(Keys.kind(name)).join().fact().map(Fact::body))
+            .map(policy -> policy.bodyType() == BodyType.BYTES)
+            .orElse(false);
   }
 }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Table;
 import dev.stele.client.Fact;
 import dev.stele.client.ListOptions;
@@ -15,6 +18,8 @@ import dev.stele.client.PageToken;
 import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -32,6 +37,7 @@ import picocli.CommandLine.Parameters;
     },
     footer = {
       "  stele list desired/prod/",
+      "  stele list desired/ --where paused=true",
       "  stele list desired/ --keys-only --limit 20",
       "  stele list config/ --at 120 -o json"
     })
@@ -45,6 +51,8 @@ public final class ListCommand extends StoreCommand {
       description = "A key prefix, such as desired/prod/.")
   private String prefix = "";
 
+  @Mixin private EtcdOption etcd = new EtcdOption();
+
   @Mixin private ReadOptions read = new ReadOptions();
 
   @Option(names = "--limit", paramLabel = "N", description = "The maximum number of facts.")
@@ -52,6 +60,23 @@ public final class ListCommand extends StoreCommand {
 
   @Option(names = "--keys-only", description = "Omit the bodies.")
   private boolean keysOnly;
+
+  @Option(
+      names = "--value",
+      description = "Show values in the table, instead of wrappers with base64.")
+  private boolean value;
+
+  @Option(
+      names = "--where",
+      paramLabel = "FIELD=VALUE",
+      description =
+          "Only JSON values with this field, such as labels.zone=b; != negates. May be repeated. The client reads all of PREFIX.")
+  private List<String> where = new ArrayList<>();
+
+  private List<FieldFilter> filters = List.of();
+
+  /** The filters whose field no value has had, probably because of a typo. */
+  private final List<FieldFilter> unseen = new ArrayList<>();
 
   private long shown;
 
@@ -67,6 +92,9 @@ public final class ListCommand extends StoreCommand {
   @Override
   protected void prepare() {
     Require.atLeast("--limit", limit, 1);
+    Require.notBoth("--value", "-o json", value && isJson());
+    filters = where.stream().map(FieldFilter::parse).toList();
+    unseen.addAll(filters);
   }
 
   @Override
@@ -76,27 +104,42 @@ public final class ListCommand extends StoreCommand {
     FactJson json = new FactJson(new BodyViews(client));
     begin(page);
     while (true) {
-      show(page, json);
-      shown += page.facts().size();
-      boolean full = limit != null && shown >= limit;
+      List<Fact<byte[]>> found = page.facts().stream().filter(this::matches).toList();
+      int taken = (int) Math.min(found.size(), limit == null ? Long.MAX_VALUE : limit - shown);
+      show(found.subList(0, taken), json);
+      shown += taken;
+      // With a filter, only another match shows that there are more.
+      boolean more =
+          taken < found.size()
+              || (filters.isEmpty() && limit != null && shown >= limit && page.next().isPresent());
       if (terminal().out().checkError()) {
         // The reader is gone or the output failed, so fetching the rest is pointless.
         return ExitCode.OK;
       }
-      if (full || page.next().isEmpty()) {
-        end(page);
+      if (more || page.next().isEmpty()) {
+        end(page, more);
         return ExitCode.OK;
       }
       page = page(client, mode, page.next());
     }
   }
 
+  private boolean matches(Fact<byte[]> fact) {
+    if (filters.isEmpty()) {
+      return true;
+    }
+    JsonNode json = FactValues.json(FactValues.of(fact)).orElse(MissingNode.getInstance());
+    unseen.removeIf(filter -> filter.hasField(json));
+    return filters.stream().allMatch(filter -> filter.matches(json));
+  }
+
   private Page<byte[]> page(StoreClient client, ReadMode mode, Optional<PageToken> from)
       throws Exception {
-    long left = limit == null ? PAGE_MAX_FACTS : limit - shown;
+    long left = limit == null || !filters.isEmpty() ? PAGE_MAX_FACTS : limit - shown;
     ListOptions options =
-        new ListOptions(mode, (int) Math.min(left, PAGE_MAX_FACTS), keysOnly, from);
-    Selector selector = prefix.isEmpty() ? Selector.all() : Selector.prefix(prefix);
+        new ListOptions(
+            mode, (int) Math.min(left, PAGE_MAX_FACTS), keysOnly && filters.isEmpty(), from);
+    Selector selector = etcd.prefix(prefix).selector();
     return await(client.facts().raw().list(selector, options));
   }
 
@@ -106,33 +149,42 @@ public final class ListCommand extends StoreCommand {
     }
   }
 
-  private void show(Page<byte[]> page, FactJson json) {
+  private void show(List<Fact<byte[]>> facts, FactJson json) {
     if (isJson()) {
       boolean first = shown == 0;
-      for (Fact<byte[]> fact : page.facts()) {
+      for (Fact<byte[]> fact : facts) {
         terminal().out().print((first ? "" : ",") + Json.write(json.fact(fact, !keysOnly)));
         first = false;
       }
       return;
     }
+    KeyScope scope = etcd.prefix(prefix);
     Table table = new Table("KEY", "REVISION", "VERSION", "LEASE", "BODY");
-    for (Fact<byte[]> fact : page.facts()) {
+    for (Fact<byte[]> fact : facts) {
       String lease = fact.lease().map(held -> held.name() + ":" + held.token()).orElse("-");
-      String body = keysOnly ? "" : Json.write(json.fact(fact).get("body"));
-      table.row(fact.key().text(), fact.modRevision(), fact.version(), lease, body);
+      String body =
+          keysOnly
+              ? ""
+              : Json.write(
+                  value || scope.isEtcd() ? FactValues.shown(fact) : json.fact(fact).get("body"));
+      table.row(scope.printed(fact.key()), fact.modRevision(), fact.version(), lease, body);
     }
-    if (!page.facts().isEmpty()) {
+    if (!facts.isEmpty()) {
       print(keysOnly ? table.without("BODY") : table);
     }
   }
 
-  private void end(Page<byte[]> page) {
-    boolean more = page.next().isPresent();
+  private void end(Page<byte[]> page, boolean more) {
+    unseen.forEach(
+        filter -> note("warning: no value has the field " + Printable.of(filter.path())));
     if (isJson()) {
       print("],\"more\":" + more + "}");
     } else {
       String facts = Table.count(shown, "fact");
       print(facts + " at revision " + page.revision() + (more ? ", and there are more" : ""));
+      if (shown == 0) {
+        etcd.prefix(prefix).doubt().ifPresent(this::note);
+      }
     }
   }
 }

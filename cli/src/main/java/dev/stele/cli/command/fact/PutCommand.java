@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.PlainArguments;
@@ -10,26 +12,33 @@ import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Expect;
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.PutOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Written;
+import dev.stele.client.error.SteleException;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.KindPolicy.BodyType;
 import dev.stele.server.boot.config.SavedText;
+import dev.stele.server.core.model.KindNames;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -40,11 +49,10 @@ import picocli.CommandLine.Parameters;
     description = {
       "Writes a fact and prints the revision of the write.",
       "",
-      "KEY is kind/name. The body of a built-in kind (claim, config, desired,"
-          + " endpoint, failover, member, pool, rollout) is checked against its type. The"
-          + " body of your own kind is stored as given; see 'stele kind'."
+      "A config, an etcd key and a fact of your own kind (see 'stele kind') keep the value byte for byte. The value of another built-in kind (claim, desired, endpoint, failover, member, pool, rollout) is JSON, which is checked against its type."
     },
     footer = {
+      "  stele put config/motd 'hello, world'",
       "  stele put desired/prod/web --replicas 3",
       "  stele put desired/prod/web --json '{\"replicas\":5,\"paused\":true}' --if-revision 1",
       "  stele put config/web --file web.json --if-absent",
@@ -52,11 +60,22 @@ import picocli.CommandLine.Parameters;
       "  stele put desired/prod/web --replicas 5 --guard controllers/scheduler:41"
     })
 public final class PutCommand extends StoreCommand {
-  @Parameters(paramLabel = "KEY", description = "kind/name")
+  private static final Set<String> WRAPPER =
+      Set.of("contentType", "content_type", "document", "sha256");
+
+  @Parameters(index = "0", paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
 
-  @ArgGroup(multiplicity = "1")
-  private Body body = new Body();
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "VALUE",
+      description = "The value, or - for standard input.")
+  private @Nullable String value;
+
+  @Mixin private EtcdOption etcd = new EtcdOption();
+
+  @ArgGroup private Body body = new Body();
 
   @ArgGroup private @Nullable Condition condition;
 
@@ -85,8 +104,7 @@ public final class PutCommand extends StoreCommand {
         names = "--file",
         paramLabel = "FILE",
         description =
-            "A file with the body, or - for standard input: JSON, or whatever the type of"
-                + " your own kind allows.")
+            "A file with the value, or - for standard input. For a config, a file that has only contentType, document and sha256 is the body, as 'get' prints it.")
     private @Nullable String file;
 
     @Option(
@@ -116,8 +134,9 @@ public final class PutCommand extends StoreCommand {
     body.file = given.value("--file");
     Long replicas = given.number("--replicas");
     body.replicas = replicas == null ? null : replicas.intValue();
-    // picocli requires exactly one of them.
-    given.only(Stream.of(body.json, body.file, replicas).filter(Objects::nonNull).count() == 1);
+    String word = given.wordOrNothing();
+    value = word.isEmpty() ? null : word;
+    given.only(hasOneValue());
     Condition only = new Condition();
     only.revision = given.number("--if-revision");
     only.absent = given.flag("--if-absent");
@@ -125,9 +144,19 @@ public final class PutCommand extends StoreCommand {
     condition = only.revision == null && !only.absent ? null : only;
   }
 
+  private boolean hasOneValue() {
+    return Stream.of(value, body.json, body.file, body.replicas).filter(Objects::nonNull).count()
+        == 1;
+  }
+
   @Override
   protected void prepare() {
-    String kind = BodyFormat.kindOf(key);
+    if (!hasOneValue()) {
+      throw CliException.badInput(
+          "VALUE", "give exactly one of VALUE, --file, --json and --replicas");
+    }
+    String stored = etcd.key(key).text();
+    String kind = BodyFormat.kindOf(stored);
     if (body.replicas != null) {
       if (!kind.equals("desired")) {
         throw CliException.badInput("--replicas", "only facts of kind desired have replicas");
@@ -136,26 +165,67 @@ public final class PutCommand extends StoreCommand {
         throw CliException.badInput("--replicas", "must not be negative, but is " + body.replicas);
       }
       bytes = BodyFormat.replicas(body.replicas);
-      return;
+    } else if (value != null) {
+      bytes = FactValues.toBody(stored, readValue(value), "VALUE", "-");
+    } else if (body.file != null) {
+      bytes =
+          bodyOf(stored, Inputs.readBytes(terminal(), "--file", body.file), "--file", body.file);
+    } else {
+      bytes = bodyOf(stored, readJson(kind, String.valueOf(body.json)), "--json", "-");
     }
-    if (body.file != null && kind.equals(BodyFormat.PERMISSIONS)) {
-      // The store rejects empty lines and carriage returns, which editors may leave.
-      String lines = Inputs.read(terminal(), "--file", body.file).replaceAll("\r\n?", "\n");
-      bytes = lines.replaceAll("(?m)^[ \t]*(\n|\\z)", "").getBytes(StandardCharsets.UTF_8);
-      return;
+  }
+
+  private byte[] readValue(String given) {
+    // Consul and curl would read the file, so storing its name is almost certainly a mistake.
+    if (given.startsWith("@")
+        && Files.isRegularFile(terminal().directory().resolve(given.substring(1)))) {
+      throw CliException.badInput(
+          "VALUE",
+          given + " names a file; to store this text itself, pipe it to 'stele put KEY -'");
     }
-    if (body.file != null && !BodyFormat.isBuiltIn(kind)) {
-      bytes = Inputs.readBytes(terminal(), "--file", body.file);
-      return;
-    }
-    String option = body.json != null ? "--json" : "--file";
-    String source = body.json != null ? body.json : String.valueOf(body.file);
-    boolean isText = body.json != null && !source.equals("-");
+    return given.equals("-")
+        ? Inputs.readBytes(terminal(), "VALUE", given)
+        : given.getBytes(StandardCharsets.UTF_8);
+  }
+
+  private byte[] readJson(String kind, String given) {
+    String text = given.equals("-") ? Inputs.read(terminal(), "--json", given) : given;
     try {
-      bytes = BodyFormat.encode(kind, isText ? source : Inputs.read(terminal(), option, source));
-    } catch (BadBodyException bad) {
-      throw CliException.badInput(option, String.valueOf(bad.getMessage()));
+      JsonNode json = Json.read(text);
+      if (json.isMissingNode()) {
+        throw CliException.badInput("--json", "the body is empty: expected JSON");
+      }
+      boolean isLines = kind.equals(BodyFormat.PERMISSIONS) && json.isTextual();
+      return (isLines ? json.textValue() : text).getBytes(StandardCharsets.UTF_8);
+    } catch (JsonProcessingException notJson) {
+      throw CliException.badInput("--json", Json.problem(notJson));
     }
+  }
+
+  /** These options take a config's wrapper as well as its document. */
+  private byte[] bodyOf(String stored, byte[] given, String option, String file) {
+    JsonNode json =
+        BodyFormat.kindOf(stored).equals(FactValues.CONFIG)
+            ? FactValues.json(given).orElse(null)
+            : null;
+    if (json != null
+        && json.isObject()
+        && json.properties().stream().allMatch(field -> WRAPPER.contains(field.getKey()))) {
+      boolean isMeant = json.has("contentType") || json.has("content_type");
+      String instead = "to store it as the document, pipe it to 'stele put KEY -'";
+      try {
+        byte[] wrapper = BodyFormat.encode(FactValues.CONFIG, Json.write(json));
+        if (!isMeant && !isJson()) {
+          note("warning: " + option + " is read as a config's wrapper; " + instead);
+        }
+        return wrapper;
+      } catch (BadBodyException bad) {
+        if (isMeant) {
+          throw CliException.badInput(option, bad.getMessage() + "; " + instead);
+        }
+      }
+    }
+    return FactValues.toBody(stored, given, option, file);
   }
 
   /**
@@ -163,16 +233,19 @@ public final class PutCommand extends StoreCommand {
    * require JSON. The type is in the policy, which is fetched only if an editor's marks or another
    * encoding matter.
    */
-  private byte[] stored(StoreClient client) throws Exception {
-    String kind = BodyFormat.kindOf(key);
-    if (body.json != null && !BodyFormat.isBuiltIn(kind)) {
+  private byte[] stored(StoreClient client, String stored) throws Exception {
+    String kind = BodyFormat.kindOf(stored);
+    if (BodyFormat.isBuiltIn(kind) || kind.equals(BodyFormat.PERMISSIONS)) {
+      return bytes;
+    }
+    if (body.json != null) {
       // The form in which 'get' prints bytes is decoded back to those bytes.
       JsonNode given = Json.read(new String(bytes, StandardCharsets.UTF_8));
       return BodyFields.isWrapped(given) && new KindPolicies(client).isBytes(kind)
-          ? BodyFields.bytes(kind, new JsonPath("--json", "body", given), any -> true)
+          ? BodyFields.bytes(stored, new JsonPath("--json", "body", given), any -> true)
           : bytes;
     }
-    if (body.file == null || BodyFormat.isBuiltIn(kind) || SavedText.isPlain(bytes)) {
+    if (body.file == null || kind.equals(KindNames.ETCD) || SavedText.isPlain(bytes)) {
       return bytes;
     }
     Optional<Fact<KindPolicy>> policy =
@@ -184,13 +257,38 @@ public final class PutCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     PutOptions options = new PutOptions(expect(), Optional.ofNullable(lease), guards);
-    Written written = await(client.facts().raw().put(Keys.raw(key), stored(client), options));
+    FactKey<byte[]> target = etcd.key(key);
+    Written written =
+        await(client.facts().raw().put(target, stored(client, target.text()), options));
+    if (body.replicas != null && written.version() > 1) {
+      warnOfReset(client, written.revision() - 1);
+    }
     return show(
         Json.object()
             .put("revision", written.revision())
             .put("key", key)
             .put("duplicate", written.duplicate()),
         "revision " + written.revision());
+  }
+
+  /** Reads what the put has replaced. A read before the put could miss another write. */
+  private void warnOfReset(StoreClient client, long before) throws Exception {
+    Optional<Fact<byte[]>> old;
+    try {
+      old = await(client.facts().raw().get(Keys.raw(key), ReadMode.at(before))).fact();
+    } catch (SteleException unreadable) {
+      // The put has succeeded, and a caller may write without the right to read.
+      return;
+    }
+    JsonNode now = BodyFormat.decode("desired", bytes);
+    ObjectNode lost = (ObjectNode) BodyFormat.decode("desired", old.map(Fact::body).orElse(bytes));
+    lost.remove("replicas");
+    lost.properties().removeIf(field -> field.getValue().equals(now.get(field.getKey())));
+    if (!lost.isEmpty()) {
+      note(
+          "warning: --replicas has reset other fields. To restore them: "
+              + Printable.of(commandLine("patch", key, Json.write(lost))));
+    }
   }
 
   private Expect expect() {

@@ -6,9 +6,11 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.Moment;
 import dev.stele.cli.Require;
 import dev.stele.cli.ShutdownHook;
+import dev.stele.cli.command.fact.DifferenceCommand.Comparison;
 import dev.stele.cli.command.fact.RevertPlan.Action;
 import dev.stele.cli.command.fact.RevertPlan.Step;
 import dev.stele.cli.output.Printable;
+import dev.stele.cli.output.ShellWords;
 import dev.stele.cli.output.Table;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
@@ -23,7 +25,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -365,8 +366,6 @@ public final class RevertCommand extends DifferenceCommand {
         words.addAll(List.of(option, given.matchedOption(option).originalStringValues().get(0)));
       }
     }
-    return words.stream()
-        .map(word -> word.matches("[\\w./:,=@+-]+") ? word : "'" + word.replace("'", "'\\''") + "'")
-        .collect(Collectors.joining(" "));
+    return ShellWords.join(words);
   }
 }

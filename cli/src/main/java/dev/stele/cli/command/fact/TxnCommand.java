@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -24,6 +26,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.Txn;
 import dev.stele.client.TxnResult;
 import dev.stele.client.error.Reason;
+import dev.stele.server.api.text.KeyText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -153,7 +156,7 @@ public final class TxnCommand extends StoreCommand {
     }
 
     private static Compare compare(JsonPath compare, Predicate<String> isBytes) {
-      FactKey<byte[]> key = Keys.raw(compare.required("key").text());
+      FactKey<byte[]> key = Keys.raw(stored(compare.required("key")));
       Relation relation =
           compare
               .optional("relation")
@@ -184,7 +187,7 @@ public final class TxnCommand extends StoreCommand {
         case "delete" -> delete(operation);
         case "get" -> {
           operation.only(Set.of("key"));
-          yield Operation.get(Keys.raw(operation.required("key").text()));
+          yield Operation.get(Keys.raw(stored(operation.required("key"))));
         }
         default -> list(operation);
       };
@@ -192,7 +195,7 @@ public final class TxnCommand extends StoreCommand {
 
     private static Operation put(JsonPath put, Predicate<String> isBytes) {
       put.only(Set.of("key", "body", "text", "base64", "lease"));
-      FactKey<byte[]> key = Keys.raw(put.required("key").text());
+      FactKey<byte[]> key = Keys.raw(stored(put.required("key")));
       byte[] body =
           body(
               key,
@@ -208,8 +211,8 @@ public final class TxnCommand extends StoreCommand {
     private static Operation delete(JsonPath delete) {
       JsonPath target = delete.exactlyOne(Set.of("key", "prefix"), Set.of());
       return target.name().equals("key")
-          ? Operation.delete(Keys.raw(target.text()))
-          : Operation.deleteAll(Selector.prefix(target.text()));
+          ? Operation.delete(Keys.raw(stored(target)))
+          : Operation.deleteAll(Selector.prefix(stored(target)));
     }
 
     private static Operation list(JsonPath list) {
@@ -219,8 +222,15 @@ public final class TxnCommand extends StoreCommand {
         throw list.required("limit").wrong("is too large");
       }
       boolean keysOnly = list.optional("keysOnly").map(JsonPath::flag).orElse(false);
-      Selector selector = Selector.prefix(list.required("prefix").text());
+      Selector selector = Selector.prefix(stored(list.required("prefix")));
       return Operation.list(selector, (int) limit, keysOnly);
+    }
+
+    private static String stored(JsonPath key) {
+      if (!UTF_8.newEncoder().canEncode(key.text())) {
+        throw key.wrong("has an unpaired surrogate");
+      }
+      return KeyText.stored(key.text());
     }
 
     private static LeaseRef lease(JsonPath lease) {
@@ -229,7 +239,7 @@ public final class TxnCommand extends StoreCommand {
     }
 
     private static byte[] body(FactKey<byte[]> key, JsonPath body, Predicate<String> isBytes) {
-      return BodyFields.bytes(BodyFormat.kindOf(key.text()), body, isBytes);
+      return BodyFields.bytes(key.text(), body, isBytes);
     }
   }
 

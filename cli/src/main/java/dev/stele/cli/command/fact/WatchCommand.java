@@ -6,6 +6,7 @@ import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Moment;
 import dev.stele.cli.Require;
+import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.TlsCheck;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
@@ -14,13 +15,20 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBuilder;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** {@code stele watch}. */
 @Command(
@@ -33,19 +41,34 @@ import picocli.CommandLine.Parameters;
           + " does not start within --timeout, and 1 if the next revision is compacted.",
       "With -o json, a PROGRESS line says that everything through its revision was"
           + " printed. The facts of --initial are PUT lines with their mod revision,"
-          + " marked as initial and followed by a PROGRESS line."
+          + " marked as initial and followed by a PROGRESS line.",
+      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A failed run is reported and not repeated."
     },
     footer = {
       "  stele watch desired/prod/",
       "  stele watch desired/ --initial -o json",
+      "  stele watch config/web --initial -- sh -c 'cat >web.json'",
       "  stele watch --from 120 --count 10 --node 127.0.0.1:7410"
     })
 public final class WatchCommand extends StoreCommand {
   @Parameters(
+      index = "0",
       paramLabel = "PREFIX",
       arity = "0..1",
       description = "A key prefix, such as desired/prod/.")
   private String prefix = "";
+
+  @Mixin private EtcdOption etcd = new EtcdOption();
+
+  @Parameters(
+      index = "1..*",
+      paramLabel = "COMMAND",
+      description = "A program to run after changes, after --.")
+  private List<String> command = new ArrayList<>();
+
+  @Spec private @Nullable CommandSpec spec;
+
+  private @Nullable WatchRunner runner;
 
   @ArgGroup private @Nullable Start start;
 
@@ -104,6 +127,19 @@ public final class WatchCommand extends StoreCommand {
       throw CliException.badInput(
           "--progress", "must be between 100ms and 1h, but is " + Durations.show(progress));
     }
+    if (!command.isEmpty()) {
+      List<String> given =
+          Objects.requireNonNull(spec).commandLine().getParseResult().originalArgs();
+      if (given.indexOf("--") != given.size() - command.size() - 1) {
+        throw CliException.badInput(
+            "COMMAND", "a watch takes one PREFIX ('' for all keys), and then -- before a COMMAND");
+      }
+      Require.notBoth("--name", "COMMAND", name != null);
+      Require.notBoth("--prev", "COMMAND", previous);
+      Require.notBoth("-o json", "COMMAND", isJson());
+      runner = new WatchRunner(terminal(), command);
+      runner.requireProgram();
+    }
   }
 
   @Override
@@ -112,14 +148,29 @@ public final class WatchCommand extends StoreCommand {
         new WatchPrinter(
             terminal(),
             isJson(),
+            etcd.prefix(prefix),
             new BodyViews(client),
             count == null ? Long.MAX_VALUE : count,
-            name != null);
-    Watch watch = builder(client).start(printer);
+            name != null,
+            runner);
+    WatchBuilder builder = Require.valid("PREFIX", () -> builder(client));
+    Watch watch = builder.start(printer);
     printer.follow(watch);
     awaitBegin(client, watch, printer);
-    await(printer.done());
-    return ExitCode.OK;
+    if (!isJson()) {
+      etcd.prefix(prefix).doubt().ifPresent(this::note);
+    }
+    WatchRunner runs = runner;
+    if (runs == null) {
+      await(printer.done());
+      return ExitCode.OK;
+    }
+    CompletableFuture<?> unused = printer.done().whenComplete((nothing, failure) -> runs.end());
+    int code = ShutdownHook.run(runs::runAll);
+    if (printer.done().isDone()) {
+      await(printer.done());
+    }
+    return code;
   }
 
   private void awaitBegin(StoreClient client, Watch watch, WatchPrinter printer) throws Exception {
@@ -140,7 +191,7 @@ public final class WatchCommand extends StoreCommand {
   }
 
   private WatchBuilder builder(StoreClient client) {
-    Selector selector = prefix.isEmpty() ? Selector.all() : Selector.prefix(prefix);
+    Selector selector = etcd.prefix(prefix).selector();
     WatchBuilder watch = client.watch(selector).progressEvery(progress);
     if (start != null && start.initial) {
       watch.fromInitialState();

@@ -10,6 +10,7 @@ import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchEvent;
@@ -25,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +40,9 @@ final class WatchPrinter implements WatchListener {
 
   private final Terminal terminal;
   private final boolean json;
-  private final BodyViews bodies;
+  private final KeyScope scope;
+  private final Function<Fact<byte[]>, JsonNode> bodies;
+  private final @Nullable WatchRunner runner;
   private final boolean reports;
   private final CompletableFuture<Void> begun = new CompletableFuture<>();
   private final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -49,11 +53,23 @@ final class WatchPrinter implements WatchListener {
   private long left;
   private @Nullable Watch named;
 
-  /** {@code reports} is whether the watch has a name, and is notified of what was printed. */
-  WatchPrinter(Terminal terminal, boolean json, BodyViews bodies, long count, boolean reports) {
+  /**
+   * {@code reports} is whether the watch has a name, and is notified of what was printed. A {@code
+   * runner} gets the events instead of standard output.
+   */
+  WatchPrinter(
+      Terminal terminal,
+      boolean json,
+      KeyScope scope,
+      BodyViews bodies,
+      long count,
+      boolean reports,
+      @Nullable WatchRunner runner) {
     this.terminal = terminal;
     this.json = json;
-    this.bodies = bodies;
+    this.scope = scope;
+    this.bodies = scope.isEtcd() && !json ? FactValues::shown : bodies::of;
+    this.runner = runner;
     this.left = count;
     this.reports = reports;
   }
@@ -186,10 +202,12 @@ final class WatchPrinter implements WatchListener {
     if (!take()) {
       return;
     }
-    String key = fact.key().text();
-    if (json) {
+    String key = shown(fact.key());
+    if (runner != null) {
+      runner.add(new WatchRunner.Change(key, fact.modRevision(), Optional.of(fact)));
+    } else if (json) {
       ObjectNode line = Json.object().put("revision", fact.modRevision());
-      line.put("type", "PUT").put("key", key).set("body", bodies.of(fact));
+      line.put("type", "PUT").put("key", key).set("body", bodies.apply(fact));
       FactJson.origin(fact.by(), fact.time(), line);
       terminal.out().println(Json.write(line.put("node", node).put("initial", true)));
     } else {
@@ -197,7 +215,7 @@ final class WatchPrinter implements WatchListener {
           fact.modRevision(),
           "FACT",
           key,
-          Json.write(bodies.of(fact)) + origin(fact.by(), fact.time()));
+          Json.write(bodies.apply(fact)) + origin(fact.by(), fact.time()));
     }
     given();
   }
@@ -206,9 +224,14 @@ final class WatchPrinter implements WatchListener {
     if (!take()) {
       return;
     }
-    String key = event.key().text();
-    Optional<JsonNode> body = event.fact().map(bodies::of);
-    Optional<JsonNode> previous = event.previous().map(bodies::of);
+    String key = shown(event.key());
+    if (runner != null) {
+      runner.add(new WatchRunner.Change(key, event.revision(), event.fact()));
+      given();
+      return;
+    }
+    Optional<JsonNode> body = event.fact().map(bodies);
+    Optional<JsonNode> previous = event.previous().map(bodies);
     if (json) {
       ObjectNode line = Json.object().put("revision", event.revision());
       line.put("type", event.type().name()).put("key", key);
@@ -252,7 +275,13 @@ final class WatchPrinter implements WatchListener {
         "%-8s  %-6s  %-24s  %s", revision, type, Printable.of(key), Printable.of(body));
   }
 
+  private String shown(FactKey<?> key) {
+    return json ? key.text() : scope.printed(key);
+  }
+
   private boolean take() {
+    // The runner starts only then, and its queue may fill before the first status.
+    begun.complete(null);
     return !done.isDone();
   }
 

@@ -70,6 +70,11 @@ public final class MemberListCommand extends StoreCommand {
       print(MemberView.table(members));
       String count = Table.count(members.size(), "member");
       print(count + " at revision " + page.revision() + (page.more() ? ", and more" : ""));
+      if (members.isEmpty() && prefix.isEmpty()) {
+        note(
+            "members are your registered processes; for the cluster's nodes, run: "
+                + commandLine("status"));
+      }
     }
     return ExitCode.OK;
   }

@@ -219,7 +219,7 @@ final class WriteCommandsTest {
 
   @Test
   void theAnswerOfAnEarlierTryIsMarkedAsADuplicate() {
-    cli.store.answer(new Written(7, 2, 4, true, ScriptedStore.info()));
+    cli.store.answer(new Written(7, 7, 1, true, ScriptedStore.info()));
     assertThat(cli.run("put", "desired/a", "--replicas", "1", "-o", "json").out())
         .contains("\"duplicate\":true");
     cli.store.answer(new Deleted(9, 1, true, ScriptedStore.info()));
@@ -264,6 +264,6 @@ final class WriteCommandsTest {
   }
 
   private static Written written() {
-    return new Written(7, 2, 4, false, ScriptedStore.info());
+    return new Written(7, 7, 1, false, ScriptedStore.info());
   }
 }

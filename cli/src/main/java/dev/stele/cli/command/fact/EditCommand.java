@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.command.Inputs;
+import dev.stele.cli.output.Json;
+import dev.stele.client.Expect;
+import dev.stele.client.Fact;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.CompareFailedException;
+import dev.stele.client.internal.facts.Bindings;
+import dev.stele.server.api.text.KeyText;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele edit}. */
+@Command(
+    name = "edit",
+    header = "Change a value in your editor.",
+    description =
+        "Opens the value in VISUAL, EDITOR or vi, and writes it unless the fact has changed meanwhile. After a conflict or a rejection, the draft is kept. A fact stays bound to its lease.",
+    footer = "  stele edit desired/prod/web")
+public final class EditCommand extends StoreCommand {
+  private static final String DRAFT = "the draft";
+
+  @Parameters(paramLabel = "KEY", description = EtcdOption.KEY)
+  private String key = "";
+
+  @Mixin private EtcdOption etcd = new EtcdOption();
+
+  @Option(
+      names = "--draft",
+      paramLabel = "FILE",
+      description = "Start from this file instead of the current value.")
+  private @Nullable String earlier;
+
+  @Override
+  protected int run(StoreClient client) throws Exception {
+    Fact<byte[]> fact =
+        await(client.facts().get(etcd.key(key))).fact().orElseThrow(() -> FactValues.notFound(key));
+    byte[] before = editable(fact);
+    byte[] start = earlier == null ? before : Inputs.readBytes(terminal(), "--draft", earlier);
+    Path draft =
+        Files.createTempFile("stele-edit-", FactValues.json(before).isPresent() ? ".json" : ".txt");
+    Files.write(draft, start);
+    long revision;
+    try {
+      runEditor(draft);
+      byte[] after = saved(draft, before);
+      revision = Arrays.equals(after, before) ? fact.modRevision() : write(client, fact, after);
+    } catch (Exception failure) {
+      if (Files.exists(draft)
+          && Files.size(draft) == start.length
+          && Arrays.equals(Files.readAllBytes(draft), start)) {
+        Files.delete(draft);
+      } else {
+        noteDraft(fact, draft, failure instanceof CompareFailedException);
+      }
+      throw failure;
+    }
+    Files.deleteIfExists(draft);
+    return show(
+        Json.object().put("revision", revision).put("key", key),
+        "revision " + revision + (revision == fact.modRevision() ? ", unchanged" : ""));
+  }
+
+  private byte[] editable(Fact<byte[]> fact) {
+    byte[] value = FactValues.of(fact);
+    if (FactValues.text(value).isEmpty()) {
+      throw CliException.badInput("KEY", "the value of " + key + " is not text")
+          .withAdvice(
+              "Nothing was changed. Save it with 'stele get KEY --value', and write it with 'stele put KEY --file FILE'.");
+    }
+    return FactValues.isMessage(fact.key().text())
+        ? Json.pretty(FactValues.shown(fact)).getBytes(UTF_8)
+        : value;
+  }
+
+  private void runEditor(Path draft) throws IOException, InterruptedException {
+    String editor =
+        Stream.of("VISUAL", "EDITOR")
+            .map(name -> terminal().environment().getOrDefault(name, ""))
+            .filter(given -> !given.isBlank())
+            .findFirst()
+            .orElse("");
+    if (editor.isEmpty() && !terminal().interactive()) {
+      throw CliException.badInput("EDITOR", "is not set, and vi needs a terminal")
+          .withAdvice(
+              "Nothing was changed. Set EDITOR, or use 'stele patch KEY JSON' in a script.");
+    }
+    // By convention the variable is a shell command, such as "code --wait".
+    String command = editor.isEmpty() ? "vi" : editor;
+    int code =
+        terminal()
+            .program(List.of("/bin/sh", "-c", command + " \"$1\"", "sh", draft.toString()))
+            .start()
+            .waitFor();
+    if (code != 0) {
+      throw CliException.badInput("EDITOR", "'" + command + "' exited with code " + code)
+          .withAdvice("Nothing was changed. VISUAL or EDITOR chooses the editor.");
+    }
+  }
+
+  private byte[] saved(Path draft, byte[] before) {
+    byte[] after = Inputs.readBytes(terminal(), DRAFT, draft.toString());
+    // Editors end the last line, which would change a value such as a host name.
+    if (endsLine(after) && !endsLine(before)) {
+      after = Arrays.copyOf(after, after.length - 1);
+    }
+    if (after.length == 0 && before.length > 0) {
+      throw CliException.badInput(DRAFT, "the draft is empty, which cancels the edit")
+          .withAdvice("Nothing was changed. To store an empty value, use 'stele put KEY \"\"'.");
+    }
+    return after;
+  }
+
+  private static boolean endsLine(byte[] text) {
+    return text.length > 0 && text[text.length - 1] == '\n';
+  }
+
+  private static long write(StoreClient client, Fact<byte[]> old, byte[] value) throws Exception {
+    byte[] body = FactValues.replace(old.key().text(), old.body(), value, DRAFT);
+    return await(
+            Bindings.put(
+                client.facts()::get,
+                Expect.revision(old.modRevision()),
+                old.lease(),
+                options -> client.facts().raw().put(old.key(), body, options)))
+        .revision();
+  }
+
+  private void noteDraft(Fact<byte[]> fact, Path draft, boolean isConflict) {
+    String shown = KeyText.shown(fact.key().text());
+    if (isConflict) {
+      note(
+          "the draft lacks another writer's change. To see it: "
+              + commandLine(
+                  "diff", shown, "--exact", "--since", Long.toString(fact.modRevision())));
+    }
+    note(
+        "the draft is kept. To continue: "
+            + commandLine("edit", shown, "--draft", draft.toString()));
+  }
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Printable;
+import dev.stele.client.Fact;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a program for each changed key, one run at a time. A queued change is replaced by a newer
+ * one of its key, so a slow program skips states but never the last. A full queue blocks the watch.
+ */
+final class WatchRunner {
+  private static final long MAX_QUEUED_BYTES = 16 << 20;
+
+  private static final int CHANGE_OVERHEAD_BYTES = 512;
+  private static final int STOP_SECONDS = 10;
+
+  private final Terminal terminal;
+  private final List<String> program;
+  private final Map<String, Change> queue = new LinkedHashMap<>();
+  private long queuedBytes;
+  private boolean ended;
+
+  /** {@code fact} is empty for a delete. */
+  record Change(String key, long revision, Optional<Fact<byte[]>> fact) {
+    long sizeBytes() {
+      return CHANGE_OVERHEAD_BYTES + 4L * key.length() + fact.map(it -> it.body().length).orElse(0);
+    }
+  }
+
+  WatchRunner(Terminal terminal, List<String> program) {
+    this.terminal = terminal;
+    this.program = program;
+  }
+
+  /** Fails now instead of at the first change, which may be days away. */
+  void requireProgram() {
+    String name = program.get(0);
+    Stream<Path> candidates =
+        name.contains("/")
+            ? Stream.of(Path.of(name))
+            : Stream.of(System.getenv().getOrDefault("PATH", "/bin:/usr/bin").split(":", -1))
+                .map(directory -> Path.of(directory, name));
+    if (candidates
+        .map(terminal::resolve)
+        .noneMatch(file -> Files.isRegularFile(file) && Files.isExecutable(file))) {
+      throw CliException.badInput(
+          "COMMAND",
+          "'" + name + "' is not an executable program; for a shell command, write -- sh -c '…'");
+    }
+  }
+
+  synchronized void add(Change change) {
+    try {
+      while (queuedBytes >= MAX_QUEUED_BYTES && !ended) {
+        wait();
+      }
+    } catch (InterruptedException closing) {
+      Thread.currentThread().interrupt();
+    }
+    if (!ended) {
+      // The key keeps its place, so that a busy one cannot starve.
+      Change replaced = queue.put(change.key(), change);
+      queuedBytes += change.sizeBytes() - (replaced == null ? 0 : replaced.sizeBytes());
+      notifyAll();
+    }
+  }
+
+  /** No more changes follow. */
+  synchronized void end() {
+    ended = true;
+    notifyAll();
+  }
+
+  private synchronized @Nullable Change take() throws InterruptedException {
+    while (queue.isEmpty() && !ended) {
+      wait();
+    }
+    if (queue.isEmpty()) {
+      return null;
+    }
+    Change next = queue.values().iterator().next();
+    queue.remove(next.key());
+    queuedBytes -= next.sizeBytes();
+    notifyAll();
+    return next;
+  }
+
+  /**
+   * Runs until {@link #end} and an empty queue. Returns the exit code of the last failed run, or 0.
+   */
+  int runAll() throws IOException {
+    int result = ExitCode.OK;
+    try {
+      for (Change change = take(); change != null; change = take()) {
+        int code = run(change);
+        if (code != 0) {
+          result = code;
+          terminal.note(
+              Printable.of(
+                  program.get(0)
+                      + " exited with code "
+                      + code
+                      + " for "
+                      + change.key()
+                      + " at revision "
+                      + change.revision()));
+        }
+      }
+      return result;
+    } catch (InterruptedException stopped) {
+      return ExitCode.UNAVAILABLE;
+    } finally {
+      end();
+    }
+  }
+
+  private int run(Change change) throws IOException, InterruptedException {
+    Process process = start(change);
+    try {
+      return process.waitFor();
+    } catch (InterruptedException stopped) {
+      List<ProcessHandle> all =
+          Stream.concat(Stream.of(process.toHandle()), process.descendants()).toList();
+      all.forEach(ProcessHandle::destroy);
+      if (!process.waitFor(STOP_SECONDS, TimeUnit.SECONDS)) {
+        all.forEach(ProcessHandle::destroyForcibly);
+      }
+      throw stopped;
+    }
+  }
+
+  private Process start(Change change) throws IOException {
+    byte[] value = change.fact().map(FactValues::of).orElse(new byte[0]);
+    ProcessBuilder builder = terminal.program(program);
+    Map<String, String> variables = builder.environment();
+    variables.put("STELE_EVENT_KEY", change.key());
+    variables.put("STELE_EVENT_TYPE", change.fact().isPresent() ? "PUT" : "DELETE");
+    variables.put("STELE_EVENT_REVISION", Long.toString(change.revision()));
+    // A pipe would block this thread if the program did not read it.
+    Path input = Files.createTempFile("stele-value-", "");
+    try {
+      return builder.redirectInput(Files.write(input, value).toFile()).start();
+    } finally {
+      Files.delete(input);
+    }
+  }
+}
