@@ -7,6 +7,7 @@ import dev.stele.server.port.FaultPolicy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.SocketException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -62,6 +63,7 @@ final class FaultPolicies {
           // The stack trace only helps to find a bug in the program.
           LOG.atDebug().setCause(cause).log("stack trace of the disk error");
         } else {
+          exitCode = StartFailure.isOutdated(cause) ? StartException.INPUT : EXIT_CODE;
           LOG.atError()
               .addKeyValue("node", nodeId)
               .addKeyValue("fault", what)
@@ -139,6 +141,15 @@ final class FaultPolicies {
                 ("no file descriptor is left: %s (%s). Raise the limit with `ulimit -n` or LimitNOFILE,"
                         + " or the system's fs.file-max, and restart this node. Its data is intact")
                     .formatted(failed, words)));
+      }
+      if (words.contains("No such file or directory")
+          || chain.stream().anyMatch(NoSuchFileException.class::isInstance)) {
+        return Optional.of(
+            new DiskFault(
+                false,
+                ("a file is missing: %s (%s). Check that the volumes of %s are mounted, and that no"
+                        + " cleanup job deletes in it. Restart this node, or replace it if its data is lost")
+                    .formatted(failed, words, dataDir)));
       }
       Optional<FreeSpace.Least> room = room(disk);
       boolean full =

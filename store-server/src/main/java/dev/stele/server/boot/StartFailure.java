@@ -4,7 +4,11 @@ package dev.stele.server.boot;
 import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
+import dev.stele.server.consensus.entry.CorruptEntryException;
+import dev.stele.server.consensus.entry.NewerEntryException;
+import dev.stele.server.consensus.entry.UnsupportedLevelException;
 import dev.stele.server.consensus.ratis.DamagedLogException;
+import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.StoreDamage;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -42,14 +46,34 @@ final class StartFailure {
       return new DataDirectoryException(cannot + denied(dataDir, thrown), thrown);
     }
     Optional<DiskFault> disk =
-        damaged
+        isUnusable(thrown)
             ? Optional.empty()
             : DiskFault.of("cannot open the data directory", thrown, dataDir, room(dataDir));
     String hint = isDamage(thrown) ? LIVE_COPY : "";
+    int exitCode = isUnusable(thrown) ? StartException.INPUT : StartException.TEMPORARY;
     return disk.map(
             fault ->
                 new StartException(cannot + fault.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
-        .orElseGet(() -> new StartException(cannot + hint + words(chain), thrown));
+        .orElseGet(() -> new StartException(cannot + hint + words(chain), thrown, exitCode));
+  }
+
+  /** Whether the data is the cause, so that a restart cannot help. */
+  private static boolean isUnusable(Throwable thrown) {
+    // The store's own checks of its layout and format have no cause.
+    return isDamage(thrown)
+        || isOutdated(thrown)
+        || DiskFault.chain(thrown).stream()
+            .anyMatch(
+                it ->
+                    it instanceof CorruptEntryException
+                        || (it instanceof StoreFault && it.getCause() == null));
+  }
+
+  /** Whether the log or the store needs a newer release. */
+  static boolean isOutdated(Throwable thrown) {
+    return DiskFault.chain(thrown).stream()
+        .anyMatch(
+            it -> it instanceof UnsupportedLevelException || it instanceof NewerEntryException);
   }
 
   /** Whether damaged files of the log or the store are the cause. */

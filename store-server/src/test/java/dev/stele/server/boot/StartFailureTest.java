@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.stele.server.boot.NodeStarter.ListenFailure;
 import dev.stele.server.boot.config.Endpoint;
+import dev.stele.server.port.StoreFault;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -102,5 +103,11 @@ final class StartFailureTest {
         "not opened: the marker is gone");
     assertThat(opening(new IllegalStateException("x", cause)).getMessage())
         .isEqualTo("node n0 cannot start: x: the marker is gone");
+  }
+
+  @Test
+  void aNewerFormatIsPermanentAndAMissingFileIsNoFailedDisk() {
+    says(opening(new StoreFault("it has format 99")), 2, "format 99");
+    says(opening(new IOException("9.sst: No such file or directory")), 74, "a file is missing");
   }
 }

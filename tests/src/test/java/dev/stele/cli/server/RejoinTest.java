@@ -248,13 +248,21 @@ final class RejoinTest {
   void aDamagedNodeRejoinsByItselfOnceUntilItsOldDataIsDeleted() throws Exception {
     start(3, Map.of("cluster.rejoin", "damaged"));
     damageLog(2);
+    cluster.kill(1);
+    assertThatThrownBy(() -> cluster.restart(2))
+        .as("a restart helps once there is a quorum")
+        .hasFieldOrPropertyWithValue("exitCode", 3);
+    cluster.restart(1);
+    write(0, "app/quorum");
     cluster.restart(2);
     awaitRepaired(2);
     Path evidence = setAside(2);
     assertThat(evidence.resolve("CAUSE")).content().contains("the Raft log is damaged");
 
     damageLog(2);
-    assertThatThrownBy(() -> cluster.restart(2)).hasMessageContaining("stele cluster rejoin");
+    assertThatThrownBy(() -> cluster.restart(2))
+        .hasMessageContaining("stele cluster rejoin")
+        .hasFieldOrPropertyWithValue("exitCode", 2);
     Files.move(evidence, folder.resolve("evidence"));
     cluster.restart(2);
     awaitRepaired(2);

@@ -54,7 +54,7 @@ public final class RaftDirectory {
       Optional<Long> epoch = Marker.EPOCH.line(raft).map(Long::parseLong);
       return cluster(raft).flatMap(id -> epoch.map(begun -> new ClusterIdentity(id, begun)));
     } catch (NumberFormatException e) {
-      throw new IOException(Marker.EPOCH.in(raft) + " does not contain an epoch", e);
+      throw DamagedLogException.in(raft, Marker.EPOCH.in(raft) + " does not contain an epoch");
     }
   }
 
@@ -80,8 +80,9 @@ public final class RaftDirectory {
           ? groupId(settings.clusterName())
           : UUID.fromString(noted.get()).toString();
     } catch (IllegalArgumentException e) {
-      throw new IOException(
-          Marker.GROUP.in(settings.raftDirectory()) + " does not contain a Raft group id", e);
+      throw DamagedLogException.in(
+          settings.raftDirectory(),
+          Marker.GROUP.in(settings.raftDirectory()) + " does not contain a Raft group id");
     }
   }
 
