@@ -49,6 +49,11 @@ final class KeyValueText {
       all.writeBytes(text("term", Long.toString(header.recovery().get().term())));
       all.writeBytes(text(COMMITTED, Long.toString(header.committedRevision())));
     }
+    header
+        .recovery()
+        .map(Recovery::alarm)
+        .filter(alarm -> !alarm.isEmpty())
+        .ifPresent(alarm -> all.writeBytes(text("alarm", alarm)));
     return all.toByteArray();
   }
 
@@ -112,7 +117,8 @@ final class KeyValueText {
 
   private Optional<Recovery> recovery() throws SnapshotException {
     if (values.containsKey(COMMITTED)) {
-      return Optional.of(new Recovery(number("term"), number(COMMITTED)));
+      return Optional.of(
+          new Recovery(number("term"), number(COMMITTED), values.getOrDefault("alarm", "")));
     }
     // Release 0.5.0 recorded neither, so nothing in its recovered files is known to be committed.
     return value("producer").equals(Recovery.PRODUCER)

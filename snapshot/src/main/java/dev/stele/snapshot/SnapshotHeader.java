@@ -43,10 +43,22 @@ public record SnapshotHeader(
    *
    * @param term the Raft term of its last entry; 0 if unknown
    * @param committedRevision the last revision that is known to be committed
+   * @param alarm why the node refused to serve, as the snapshot format lists it; empty if unknown
    */
-  public record Recovery(long term, long committedRevision) {
+  public record Recovery(long term, long committedRevision, String alarm) {
     /** The producer of recovered snapshots. */
     public static final String PRODUCER = "stele snapshot recover";
+
+    /** The alarm of a node that had none. */
+    public static final String NO_ALARM = "none";
+
+    /** The alarm of a node whose state differed from the others', without a majority. */
+    public static final String DISPUTED = "disputed";
+
+    /** The recovery of a node whose alarm is unknown. */
+    public Recovery(long term, long committedRevision) {
+      this(term, committedRevision, "");
+    }
   }
 
   public SnapshotHeader {

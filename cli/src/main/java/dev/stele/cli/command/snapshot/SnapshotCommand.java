@@ -21,7 +21,8 @@ import picocli.CommandLine.Command;
       SnapshotPublishCommand.class,
       SnapshotListCommand.class,
       SnapshotRestoreCommand.class,
-      SnapshotRecoverCommand.class
+      SnapshotRecoverCommand.class,
+      SnapshotChooseCommand.class
     })
 public final class SnapshotCommand {
   /** Says what a snapshot lacks that no quorum has confirmed. */

@@ -98,7 +98,7 @@ public final class SnapshotVerifyCommand extends OutputCommand {
             log.committedRevision()));
     if (log.committedRevision() < revision) {
       print(
-          "later revisions may be uncommitted, so a file with a lower revision may be newer: see 'Choose a file' in docs/operations/disaster-recovery.md");
+          "later revisions may be uncommitted, so a file with a lower revision may be newer. Choose a file with 'stele snapshot choose'");
     }
   }
 

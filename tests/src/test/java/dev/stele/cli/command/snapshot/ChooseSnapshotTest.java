@@ -13,6 +13,7 @@ import dev.stele.client.kind.DesiredState;
 import dev.stele.client.snapshot.SnapshotSaver;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code verify} shows what "Choose a file" in disaster-recovery.md needs. */
+/** Chooses among the files of a real cluster. */
 @Tag("integration")
 final class ChooseSnapshotTest {
   @TempDir Path folder;
@@ -38,11 +39,15 @@ final class ChooseSnapshotTest {
         cluster.nodes.awaitLeader(LocalCluster.START_TIMEOUT);
         put(client, "acknowledged").join();
         SnapshotSaver.of(client).saveTo(folder.resolve("backup"));
+        put(client, "later").join();
       }
       int next = cluster.nodes.awaitLeader(LocalCluster.START_TIMEOUT);
       cluster.nodes.kill(next);
       run("recover", cluster.config(old).node().dataDir().toString(), "old");
       run("recover", cluster.config(next).node().dataDir().toString(), "next");
+      Path data = cluster.config(next).node().dataDir();
+      Files.writeString(data.resolve("DISPUTED"), "the states differ");
+      run("recover", data.toString(), "disputed");
     }
 
     assertThat(number("old", "revision")).isGreaterThan(number("next", "revision"));
@@ -51,6 +56,8 @@ final class ChooseSnapshotTest {
         .isLessThan(number("backup", "committedRevision"));
     assertThat(run("verify", "old")).contains("committed revision", "Choose a file");
     assertThat(run("verify", "backup")).doesNotContain("committed");
+    assertThat(run("choose", "old", "backup", "disputed")).contains("restore backup ");
+    assertThat(run("choose", "old", "backup", "next")).contains("restore next ");
   }
 
   private static void logUncommittedWrites(LostCluster cluster, int leader) {
