@@ -4,11 +4,15 @@ package dev.stele.server.boot;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.common.Marker;
 import dev.stele.server.common.RecoveryAdvice;
+import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.RocksStateStore;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -28,7 +32,13 @@ enum DataParts {
   STORE("store", "the Raft log may not be enough to rebuild the store") {
     @Override
     boolean isThere(Path folder) throws IOException {
-      return RocksStateStore.isIn(folder);
+      try {
+        return RocksStateStore.isIn(folder);
+      } catch (StoreFault damaged) {
+        throw new DataDirectoryException(
+            damaged.getMessage() + ". Put the file back, or " + RecoveryAdvice.REPLACE_NODE,
+            damaged);
+      }
     }
   };
 
@@ -99,14 +109,29 @@ enum DataParts {
     return Marker.OWNER.line(in(root));
   }
 
+  /** Whether this part is a link or a mount point, which cannot be renamed or replaced. */
+  boolean isSeparate(Path root) throws IOException {
+    return Files.isSymbolicLink(in(root))
+        || (Files.exists(in(root))
+            && !Files.getFileStore(in(root)).equals(Files.getFileStore(root)));
+  }
+
+  /** All files and directories below a part's directory, parents first. */
+  static List<Path> walk(Path directory) throws IOException {
+    List<Path> all = new ArrayList<>();
+    for (Path top : DurableFiles.contents(directory)) {
+      try (Stream<Path> files = Files.walk(top, FileVisitOption.FOLLOW_LINKS)) {
+        files.forEach(all::add);
+      } catch (UncheckedIOException e) {
+        throw e.getCause();
+      }
+    }
+    return all;
+  }
+
   private static boolean holds(Path directory, Predicate<String> name) throws IOException {
-    if (!DurableFiles.exists(directory)) {
-      return false;
-    }
-    try (Stream<Path> files = Files.walk(directory, FileVisitOption.FOLLOW_LINKS)) {
-      return files
-          .filter(Files::isRegularFile)
-          .anyMatch(file -> name.test(file.getFileName().toString()));
-    }
+    return walk(directory).stream()
+        .filter(Files::isRegularFile)
+        .anyMatch(file -> name.test(file.getFileName().toString()));
   }
 }

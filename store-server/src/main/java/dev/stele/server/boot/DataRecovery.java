@@ -23,10 +23,8 @@ import dev.stele.snapshot.SnapshotSummary;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
-import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -35,7 +33,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -170,7 +167,10 @@ public final class DataRecovery {
     try (StateStore.Snapshot state = store.snapshot()) {
       SnapshotHeader header =
           StoreExport.header(
-              state, Instant.now(), options.keepsEtcdLeases(), new Recovery(term, committed));
+              state,
+              Instant.now(),
+              options.keepsEtcdLeases(),
+              new Recovery(term, committed, alarm(directory)));
       SnapshotSummary summary =
           WholeFile.write(
               file,
@@ -178,6 +178,13 @@ public final class DataRecovery {
               options.recipients().encrypting(out -> StoreExport.write(state, header, out)));
       return new Recovered(header, summary, List.copyOf(warnings));
     }
+  }
+
+  private static String alarm(Path directory) throws IOException {
+    return Marker.CORRUPT
+        .read(directory)
+        .map(saved -> Damage.read(saved).kind().code())
+        .orElse(Marker.DISPUTED.exists(directory) ? Recovery.DISPUTED : Recovery.NO_ALARM);
   }
 
   /** A shared lock needs no write access. Null for a copy of a directory without the lock file. */
@@ -199,13 +206,8 @@ public final class DataRecovery {
   }
 
   private static void copy(Path from, Path to) throws IOException {
-    List<Path> files;
-    try (Stream<Path> all = Files.walk(from, FileVisitOption.FOLLOW_LINKS)) {
-      files = all.toList();
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
-    }
-    for (Path file : files) {
+    Files.createDirectories(to);
+    for (Path file : DataParts.walk(from)) {
       Path copy = to.resolve(from.relativize(file));
       if (Files.isDirectory(file)) {
         Files.createDirectories(copy);

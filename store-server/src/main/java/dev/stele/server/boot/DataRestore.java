@@ -24,6 +24,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,7 +46,7 @@ public final class DataRestore {
 
   /** What a directory without data may contain. */
   private static final Set<String> NO_DATA =
-      Set.of(DataDirectory.LOCK_FILE, DataDirectory.LIBRARIES, DataDirectory.STAGING, "lost+found");
+      Set.of(DataDirectory.LOCK_FILE, DataDirectory.LIBRARIES, DataDirectory.STAGING);
 
   private final StoreConfig config;
   private final LongConsumer progress;
@@ -129,13 +130,15 @@ public final class DataRestore {
   }
 
   private static void requireFree(Path target) {
-    Set<String> allowed = new HashSet<>(NO_DATA);
-    if (isHalfMoved(target)) {
-      Stream.of(DataParts.values())
-          .forEach(part -> allowed.add(part.in(target).getFileName().toString()));
-    }
-    try (Stream<Path> inside = Files.list(target)) {
-      if (inside.anyMatch(each -> !allowed.contains(each.getFileName().toString()))) {
+    try {
+      Set<String> allowed = new HashSet<>(NO_DATA);
+      for (DataParts part : DataParts.values()) {
+        if (isFree(part, target)) {
+          allowed.add(part.in(target).getFileName().toString());
+        }
+      }
+      if (DurableFiles.contents(target).stream()
+          .anyMatch(each -> !allowed.contains(each.getFileName().toString()))) {
         throw new DataDirectoryException(
             target
                 + " is not empty, and was left unchanged. Stop the node and move the contents"
@@ -144,6 +147,30 @@ public final class DataRestore {
     } catch (IOException e) {
       throw unusable(target, e);
     }
+  }
+
+  private static boolean isFree(DataParts part, Path target) throws IOException {
+    Path directory = part.in(target);
+    // Root must not write to wherever another user's link leads.
+    if (Files.isSymbolicLink(directory)
+        && (!Files.isDirectory(directory)
+            || !Files.getOwner(directory).equals(Files.getOwner(target)))) {
+      throw new DataDirectoryException(
+          "%s must lead to a directory with the same owner as %s. Mount that disk, or correct the link or the owner."
+              .formatted(directory, target));
+    }
+    if (isHalfMoved(target)) {
+      return !part.isOfOtherNode(
+          target, DataMarker.read(target.resolve(DataDirectory.STAGING)).orElseThrow());
+    }
+    return DurableFiles.contents(directory).stream()
+        .allMatch(it -> it.endsWith(DataDirectory.STAGING));
+  }
+
+  /** A part that exists may have its own file system, and is then built there. */
+  private static Path stagingOf(DataParts part, Path target) {
+    return (Files.exists(part.in(target)) ? part.in(target) : target)
+        .resolve(DataDirectory.STAGING);
   }
 
   /** Whether {@code raft/} and {@code store/}, if they exist, are from an interrupted restore. */
@@ -176,16 +203,20 @@ public final class DataRestore {
 
   private Restored fill(SnapshotRestore backup, Path root) throws IOException {
     steps.accept(Step.BEGUN);
+    Path target = root.getParent();
     String dataId = UUID.randomUUID().toString();
     for (DataParts part : DataParts.values()) {
-      part.create(root, dataId);
+      part.create(stagingOf(part, target), dataId);
     }
     if (hasOwnerOfParent(root)) {
       // Otherwise root would run a library from a directory that another user can change.
       NativeLibrary.load(root.resolve(DataDirectory.LIBRARIES));
     }
     Restored restored =
-        backup.restore(DataParts.STORE.in(root), PartSettings.storage(config), progress);
+        backup.restore(
+            DataParts.STORE.in(stagingOf(DataParts.STORE, target)),
+            PartSettings.storage(config),
+            progress);
     RestoredDenials.requireNone(restored.permissions(), config);
     steps.accept(Step.STORE);
     String cluster = config.cluster().name();
@@ -194,7 +225,7 @@ public final class DataRestore {
     String group =
         RaftDirectory.restored(cluster, backup.identity(), restored.summary().sha256() + scale);
     RestoredLog.create(
-        DataParts.RAFT.in(root),
+        DataParts.RAFT.in(stagingOf(DataParts.RAFT, target)),
         group,
         backup.identity().clusterId(),
         restored.applied(),
@@ -222,15 +253,19 @@ public final class DataRestore {
   /** Syncs all files and moves them up. The directory has data once the marker is there. */
   private void publish(Path staging, Path target) throws IOException {
     DurableFiles.REAL.delete(staging.resolve(DataDirectory.LIBRARIES));
-    for (Path file : inside(staging)) {
+    Set<Path> files = new LinkedHashSet<>(inside(staging));
+    for (DataParts part : DataParts.values()) {
+      files.addAll(inside(stagingOf(part, target)));
+    }
+    for (Path file : files) {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
         channel.force(true);
       }
     }
-    handOver(staging, target);
+    handOver(files, staging, target);
     steps.accept(Step.SYNCED);
     for (DataParts part : DataParts.values()) {
-      Files.move(part.in(staging), part.in(target), StandardCopyOption.ATOMIC_MOVE);
+      moveUp(part, target);
     }
     DurableFiles.REAL.sync(target);
     steps.accept(Step.MOVED);
@@ -243,16 +278,29 @@ public final class DataRestore {
     DurableFiles.REAL.delete(staging);
   }
 
+  private static void moveUp(DataParts part, Path target) throws IOException {
+    Path staging = stagingOf(part, target);
+    if (Files.notExists(part.in(target))) {
+      DurableFiles.REAL.rename(part.in(staging), part.in(target));
+      return;
+    }
+    for (Path each : DurableFiles.contents(part.in(staging))) {
+      DurableFiles.REAL.rename(each, part.in(target).resolve(each.getFileName()));
+    }
+    DurableFiles.REAL.delete(staging);
+    DurableFiles.REAL.sync(part.in(target));
+  }
+
   /**
    * When root restores into another user's directory, gives the files to that user, who runs the
    * node.
    */
-  private static void handOver(Path staging, Path target) throws IOException {
+  private static void handOver(Set<Path> staged, Path staging, Path target) throws IOException {
     if (hasOwnerOfParent(staging) || !Files.getAttribute(staging, "unix:uid").equals(0)) {
       return;
     }
     Map<String, Object> owner = Files.readAttributes(target, "unix:uid,gid");
-    List<Path> files = new ArrayList<>(inside(staging));
+    List<Path> files = new ArrayList<>(staged);
     files.add(target.resolve(DataDirectory.LOCK_FILE));
     for (Path file : files) {
       for (Map.Entry<String, Object> id : owner.entrySet()) {
@@ -276,8 +324,12 @@ public final class DataRestore {
 
   /** Removes an unfinished restore. */
   private static void clear(Path target) throws IOException {
-    if (isHalfMoved(target)) {
-      for (DataParts part : DataParts.values()) {
+    for (DataParts part : DataParts.values()) {
+      if (!isHalfMoved(target)) {
+        DurableFiles.REAL.delete(part.in(target).resolve(DataDirectory.STAGING));
+      } else if (part.isSeparate(target)) {
+        DurableFiles.REAL.deleteContents(part.in(target));
+      } else {
         DurableFiles.REAL.delete(part.in(target));
       }
     }

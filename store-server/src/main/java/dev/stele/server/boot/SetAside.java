@@ -76,12 +76,9 @@ public final class SetAside {
   /** Why the data cannot be moved; empty if it can. The new data would be on the wrong disk. */
   static Optional<String> obstacle(Path root) throws IOException {
     for (DataParts part : DataParts.values()) {
-      Path folder = part.in(root);
-      if (Files.isSymbolicLink(folder)
-          || (Files.exists(folder)
-              && !Files.getFileStore(folder).equals(Files.getFileStore(root)))) {
+      if (part.isSeparate(root)) {
         return Optional.of(
-            folder
+            part.in(root)
                 + " is a link or a mount point. Stop the node, move node.json and the contents of"
                 + " raft/ and store/ away, delete the file CORRUPT, and start it");
       }

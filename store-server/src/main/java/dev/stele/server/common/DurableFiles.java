@@ -33,6 +33,9 @@ public interface DurableFiles {
   /** The suffix of a file's name while it is being written. */
   String UNFINISHED = ".tmp";
 
+  /** At the top of many file systems, and readable only by root. */
+  String LOST_AND_FOUND = "lost+found";
+
   /** Makes the directory entries of {@code folder} durable. Blocks on the disk. */
   void sync(Path folder) throws IOException;
 
@@ -73,6 +76,22 @@ public interface DurableFiles {
     }
     for (Path each : inside) {
       Files.deleteIfExists(each);
+    }
+  }
+
+  /** Empties a directory that may be a link or a mount point. */
+  default void deleteContents(Path directory) throws IOException {
+    for (Path each : contents(directory)) {
+      delete(each);
+    }
+  }
+
+  /** The entries of a directory, without those of its file system; none if it does not exist. */
+  static List<Path> contents(Path directory) throws IOException {
+    try (Stream<Path> inside = Files.list(directory)) {
+      return inside.filter(it -> !it.endsWith(LOST_AND_FOUND)).toList();
+    } catch (NoSuchFileException absent) {
+      return List.of();
     }
   }
 

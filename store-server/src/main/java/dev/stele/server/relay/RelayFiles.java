@@ -29,13 +29,14 @@ public final class RelayFiles {
    * is opened.
    */
   public static void discardIfDue(Path directory, Path store) throws IOException {
+    Files.createDirectories(store);
     if (Marker.DISCARD.exists(directory) || Marker.CORRUPT.exists(directory)) {
       DurableFiles.REAL.delete(directory.resolve(SavedContact.FILE));
-      DurableFiles.REAL.delete(store);
+      DurableFiles.REAL.deleteContents(store);
+      DurableFiles.REAL.sync(store);
       DurableFiles.REAL.sync(directory);
       Marker.CORRUPT.delete(directory);
       Marker.DISCARD.delete(directory);
     }
-    Files.createDirectories(store);
   }
 }

@@ -303,7 +303,11 @@ final class StoreDirectory {
         // Only after the database is open, which guarantees that no other process is using these
         // files.
         OptionalInt next = layout.next();
-        if (next.isPresent()) {
+        // An earlier copy of the directory may have left a pointer to what is now the live
+        // database.
+        if (next.isPresent() && next.getAsInt() <= number) {
+          layout.forgetNext();
+        } else if (next.isPresent()) {
           live = live.replacedBy(next.getAsInt(), layout, settings);
         }
         live.removeLeftOvers(layout);

@@ -240,4 +240,23 @@ final class DataRestoreTest {
     assertThatThrownBy(() -> restore(snapshot, step -> {})).hasMessageContaining("is not empty");
     assertThat(data().resolve("store/owner")).exists();
   }
+
+  @ParameterizedTest
+  @EnumSource(Step.class)
+  void partsOnTheirOwnDisksAreFilledInPlace(Step crash) throws IOException {
+    Files.createDirectories(data());
+    for (DataParts part : DataParts.values()) {
+      Files.createDirectories(part.in(folder).resolve("lost+found"));
+      Files.createSymbolicLink(part.in(data()), part.in(folder));
+    }
+
+    crashLeavesCompleteOrRepeatableRestore(crash);
+
+    for (DataParts part : DataParts.values()) {
+      assertThat(part.in(data())).isSymbolicLink();
+      assertThat(part.in(folder).toFile().list())
+          .contains("owner", "lost+found")
+          .doesNotContain(DataDirectory.STAGING);
+    }
+  }
 }

@@ -21,9 +21,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Checks the log before Ratis opens it. It repairs what a crash can leave behind: a torn last
- * record and an incomplete purge. Any other corruption is rejected. Ratis would silently accept
- * some of it, such as a closed segment that is too short, or a length so wrong that the file seems
- * to end within the record.
+ * record and an incomplete purge. It also deletes {@link StaleSegments}. Any other corruption is
+ * rejected. Ratis would silently accept some of it, such as a closed segment that is too short, or
+ * a length so wrong that the file seems to end within the record.
  *
  * <p>The open segment is also rewritten and synced. Its content may be only in the page cache,
  * because the process exited before a sync or after a failed one, but Ratis assumes that everything
@@ -87,6 +87,8 @@ public final class RaftLogChecker {
               "restored the previous term and vote, because the disk was full when the last"
                   + " ones were saved");
     }
+    List<Segment> stale = stale(segments);
+    segments = segments.stream().filter(it -> !stale.contains(it)).toList();
     Optional<Installed> copy = Installed.at(raft, durable);
     if (copy.isPresent()) {
       segments = fitToCopy(segments, copy.get());
@@ -100,12 +102,17 @@ public final class RaftLogChecker {
       throw DamagedLogException.in(current, "it has more than one open segment");
     }
     fitsStore(read, copy.isPresent());
+    delete(stale, "an earlier copy of the directory");
     Installed.forgetBefore(raft, durable);
   }
 
   private List<Segment> fitToCopy(List<Segment> segments, Installed copy) throws IOException {
     boolean followsIt = !segments.isEmpty() && segments.get(0).first() > durable.index();
-    if (followsIt || leadsToDurable(segments)) {
+    // Files of two moments must be refused, because the later ones may have been acknowledged.
+    boolean mayFollowIt =
+        segments.stream().filter(Segment::open).count() > 1
+            && segments.stream().anyMatch(it -> it.first() == durable.index() + 1);
+    if (followsIt || mayFollowIt || StaleSegments.contains(segments, durable)) {
       return segments;
     }
     if (copy.configuration().length() > 0) {
@@ -125,28 +132,24 @@ public final class RaftLogChecker {
     return List.of();
   }
 
-  /** Whether the log contains the store's last durable entry. */
-  private boolean leadsToDurable(List<Segment> segments) throws IOException {
-    for (Segment segment : segments) {
-      boolean mayHold = segment.open() || segment.last() >= durable.index();
-      if (segment.first() > durable.index() || !mayHold) {
-        continue;
-      }
-      try (RaftLogSegment file = RaftLogSegment.open(segment.path())) {
-        long offset = RaftLogSegment.HEADER_BYTES;
-        while (offset < file.size()) {
-          Optional<Whole> whole = file.whole(offset);
-          if (whole.isEmpty()) {
-            break;
-          }
-          if (whole.get().index() == durable.index()) {
-            return file.term(offset) == durable.term();
-          }
-          offset = whole.get().end();
-        }
-      }
+  /** An older copy over newer files looks the same, but has forgotten votes. */
+  private List<Segment> stale(List<Segment> segments) throws IOException {
+    List<Segment> stale = StaleSegments.among(segments, durable);
+    if (!stale.isEmpty()
+        && VoteFile.isBefore(current, StaleSegments.end(segments.get(segments.size() - 1)))) {
+      throw DamagedLogException.in(current, "this node's term and vote are older than its log");
     }
-    return false;
+    return stale;
+  }
+
+  private void delete(List<Segment> leftOvers, String origin) throws IOException {
+    for (Segment leftOver : leftOvers) {
+      LOG.atWarn()
+          .addKeyValue("node", node)
+          .addKeyValue("file", leftOver.path())
+          .log("deleting {}, which {} left behind", leftOver.path(), origin);
+      Files.delete(leftOver.path());
+    }
   }
 
   /**
@@ -299,13 +302,7 @@ public final class RaftLogChecker {
       }
       kept = segments.subList(i, segments.size());
     }
-    for (Segment leftOver : segments.subList(0, segments.size() - kept.size())) {
-      LOG.atWarn()
-          .addKeyValue("node", node)
-          .addKeyValue("file", leftOver.path())
-          .log("deleting {}, which an interrupted log purge left behind", leftOver.path());
-      Files.delete(leftOver.path());
-    }
+    delete(segments.subList(0, segments.size() - kept.size()), "an interrupted log purge");
     return kept;
   }
 

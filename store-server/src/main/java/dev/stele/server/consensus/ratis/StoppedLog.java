@@ -50,10 +50,11 @@ public final class StoppedLog {
     }
     StoppedLog log = new StoppedLog(store);
     List<Segment> segments = RaftLogChecker.segments(group.get().resolve("current"));
+    List<Segment> stale = StaleSegments.among(segments, log.durable);
     long end = -1;
     for (Segment segment : segments) {
       boolean isNeeded = segment.open() || segment.last() >= log.durable.index();
-      if (isNeeded && log.damage.isEmpty() && !log.isObsolete) {
+      if (isNeeded && !stale.contains(segment) && log.damage.isEmpty() && !log.isObsolete) {
         end = log.read(segment);
       }
     }

@@ -71,4 +71,10 @@ final class VoteFile {
     DurableFiles.REAL.replace(file, votes.getBytes(StandardCharsets.UTF_8));
     return true;
   }
+
+  /** Whether the saved term is below that of {@code entry}, which no node writes. */
+  static boolean isBefore(Path current, LogPosition entry) throws IOException {
+    Matcher term = TERM.matcher(Files.readString(current.resolve(NAME)));
+    return !term.find() || Long.parseLong(term.group(1)) < entry.term();
+  }
 }

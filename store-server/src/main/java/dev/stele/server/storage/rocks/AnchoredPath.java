@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage.rocks;
 
+import dev.stele.server.common.DurableFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -12,24 +13,30 @@ import java.nio.file.attribute.BasicFileAttributes;
  * and deletes files by path, even while it closes, and so would destroy the database on a volume
  * that is mounted late.
  *
- * <p>The path leads through an empty subdirectory, the anchor, which is named after the device and
- * inode. Only a copy of the directory can have it too, until that copy is opened.
+ * <p>The path leads through a subdirectory, the anchor, which is named after the device and inode.
+ * Only a copy of the directory can have it too, until that copy is opened.
  */
 final class AnchoredPath {
-  private static final String PREFIX = "anchor-";
+  /** Not "anchor-", which release 1.0.0 expects to be empty. */
+  private static final String PREFIX = "anchor.";
 
   private AnchoredPath() {}
 
   static Path of(Path directory) throws IOException {
     Object key = Files.readAttributes(directory, BasicFileAttributes.class).fileKey();
     Path anchor = directory.resolve(PREFIX + String.valueOf(key).replaceAll("[^A-Za-z0-9]", ""));
-    try (DirectoryStream<Path> earlier = Files.newDirectoryStream(directory, PREFIX + "*")) {
+    try (DirectoryStream<Path> earlier = Files.newDirectoryStream(directory, "anchor[.-]*")) {
       for (Path other : earlier) {
         if (!other.equals(anchor)) {
-          Files.deleteIfExists(other);
+          DurableFiles.REAL.delete(other);
         }
       }
     }
-    return Files.createDirectories(anchor).resolve("..");
+    // Cleanup jobs delete empty directories and files.
+    Path keep = Files.createDirectories(anchor).resolve("keep");
+    if (Files.notExists(keep)) {
+      Files.writeString(keep, "A running node needs this directory.\n");
+    }
+    return anchor.resolve("..");
   }
 }

@@ -135,4 +135,14 @@ final class InstalledTest {
 
     assertThat(Installed.at(raft, new LogPosition(1, 60))).isEmpty();
   }
+
+  @Test
+  void entriesAfterSnapshotSurviveTheLogOfAnEarlierCopy() throws IOException {
+    Written open = files.open(51, 10);
+    Installed.write(raft, new LogPosition(1, 50), NODES);
+    Written stale = files.open(0, 10, 10);
+    check(1, 50);
+    assertThat(open.file()).exists();
+    assertThat(stale.file()).doesNotExist();
+  }
 }

@@ -277,6 +277,53 @@ final class RaftLogCheckerTest {
     refused(1).hasMessageContaining("entry 1 is followed by entry 1");
   }
 
+  /** The first copy saw any part of the segment, and the store has applied any part of the log. */
+  @Test
+  void aSegmentUnderItsEarlierNameIsDeleted() throws IOException {
+    Written closed = files.closed(0, 10, 10, 10);
+    Written open = files.open(3, 10);
+    Path stale = files.current().resolve("log_inprogress_0");
+    for (int durable = -1; durable <= 3; durable++) {
+      for (int seen :
+          new int[] {0, closed.offset(0), closed.offset(1), closed.end() - 1, closed.end()}) {
+        Files.write(stale, Arrays.copyOf(closed.bytes(), seen));
+        check(durable);
+        assertThat(RaftLogChecker.segments(files.current()))
+            .extracting(RaftLogChecker.Segment::path)
+            .containsExactly(closed.file(), open.file());
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {4, 9})
+  void purgedSegmentsOfAnEarlierCopyAreDeleted(int first) throws IOException {
+    files.closed(0, 10, 10);
+    files.open(2, 10, 10);
+    Written open = files.open(first, 10);
+    refused(first - 2);
+    check(first);
+    assertThat(RaftLogChecker.segments(files.current()))
+        .extracting(RaftLogChecker.Segment::path)
+        .containsExactly(open.file());
+  }
+
+  @Test
+  void mixedCopiesThatMayLackAnEntryOrAVoteAreRefused() throws IOException {
+    Written stale = files.open(0, 10);
+    files.closed(0, 10, 10);
+    refused(0).as("the second copy lacks its open segment").hasMessageContaining("is followed by");
+
+    files.open(2, 10);
+    files.open(0, 10, 10, 10, 10);
+    refused(0).as("only the first copy has entry 3").hasMessageContaining("is followed by");
+
+    files.open(0, 10);
+    replace(files.current().resolve("raft-meta"), "term=0\nvotedFor=\n");
+    refused(0).hasMessageContaining("older than its log");
+    assertThat(stale.file()).exists();
+  }
+
   /** Ratis by itself does not start with the gap that it leaves. */
   @Test
   void aPurgeThatWasInterruptedIsFinished() throws IOException {
