@@ -66,8 +66,10 @@ final class DisasterRecoveryPageTest {
       cluster.kill(0);
 
       section("A backup");
+      Files.copy(folder.resolve("backup.snapshot"), folder.resolve("rescued.snapshot"));
       assertThat(rescued()).doesNotContain("app/late");
       section("One node");
+      assertThat(section("Choose a file")).contains("restore " + real.get("rescued.snapshot"));
       List<String> atNode = rescued();
       Instant publishing = Instant.now();
       assertThat(
@@ -112,6 +114,7 @@ final class DisasterRecoveryPageTest {
     real.put("/etc/stele/server.yaml", config.toString());
     real.put("/backups/stele", folder.resolve("backups").toString());
     real.put("rescued.snapshot", folder.resolve("rescued.snapshot").toString());
+    real.put("backup.snapshot", folder.resolve("backup.snapshot").toString());
     real.put("restored.snapshot", folder.resolve("restored.snapshot").toString());
     real.put("10.0.0.1:7400", node.address().api());
     real.put("relay.example.org:7400", relay.endpoint());
