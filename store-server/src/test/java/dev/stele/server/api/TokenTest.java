@@ -233,6 +233,8 @@ final class TokenTest {
           }
         };
     assertThat(write(encrypted(), SHOWN).reason()).isEqualTo("NO_QUORUM");
+    // No newer permission could make this one valid.
+    assertNotValid(write(encrypted(), bearer("a.b.c")));
   }
 
   @Test
