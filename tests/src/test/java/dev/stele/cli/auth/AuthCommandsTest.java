@@ -218,6 +218,11 @@ final class AuthCommandsTest {
         folder.resolve("both.crt"),
         Files.readString(folder.resolve("bob.crt"))
             + Files.readString(folder.resolve("alice.crt")));
+    Files.writeString(folder.resolve("empty.crt"), "");
+    String denial = "{\"key\":\"stele-auth/deny/x\",\"text\":\"cn:x\"}";
+    Files.writeString(folder.resolve("lines"), denial);
+    Files.writeString(folder.resolve("txn"), "{\"then\":[{\"put\":" + denial + "}]}");
+    cli.environment.put("EDITOR", "echo cn:y >");
     for (String row :
         List.of(
             "auth deny bob|cn:bob still has access",
@@ -227,7 +232,12 @@ final class AuthCommandsTest {
             "auth grant admin token:cj|does not exist",
             "auth token rotate ci --for 9d|does not extend",
             "auth token rotate ci --for 9d|ends now instead of",
-            "auth role set r 'read tenant:x'|names a tenant")) {
+            "auth role set r 'read tenant:x'|names a tenant",
+            "put stele-auth/role/r --file empty.crt|the body is empty",
+            "delete stele-auth/issuer/x|matches no permission",
+            "import lines|cn:x matches no",
+            "txn --file txn|cn:x matches no",
+            "edit stele-auth/deny/x|replaces the denial")) {
       String[] parts = row.split("[|]", 2);
       long revision = node.revision();
       refused("alice", parts[0] + " --strict", parts[1], "Nothing was changed");
@@ -237,7 +247,7 @@ final class AuthCommandsTest {
       assertThat(result.err()).contains("warning: ", parts[1]);
       assertThat(result.out()).contains("\"warnings\":[", parts[1]);
     }
-    Files.writeString(folder.resolve("empty.crt"), "");
+
     refused("alice", "auth deny empty.crt", "contains no certificate");
   }
 

@@ -5,11 +5,14 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.auth.AccessWarnings;
+import dev.stele.cli.auth.PermissionEdits;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Deleted;
 import dev.stele.client.Expect;
 import dev.stele.client.Facts;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.Operation;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import java.util.ArrayList;
@@ -37,6 +40,8 @@ import picocli.CommandLine.Parameters;
 public final class DeleteCommand extends StoreCommand {
   @Parameters(paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
+
+  @Mixin private AccessWarnings access = new AccessWarnings();
 
   @Mixin private EtcdOption etcd = new EtcdOption();
 
@@ -68,13 +73,20 @@ public final class DeleteCommand extends StoreCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
+    Operation operation =
+        prefix
+            ? Operation.deleteAll(Selector.prefix(etcd.prefix(key).prefix()))
+            : Operation.delete(etcd.key(key));
+    access.check(PermissionEdits.warnings(client, List.of(operation)));
     Deleted deleted = await(delete(client.facts().guardedBy(guards.toArray(LeaseRef[]::new))));
     return show(
-        Json.object()
-            .put("revision", deleted.revision())
-            .put("key", key)
-            .put("deleted", deleted.count())
-            .put("duplicate", deleted.duplicate()),
+        access.report(
+            terminal(),
+            Json.object()
+                .put("revision", deleted.revision())
+                .put("key", key)
+                .put("deleted", deleted.count())
+                .put("duplicate", deleted.duplicate())),
         "revision " + deleted.revision() + ", " + deleted.count() + " deleted");
   }
 

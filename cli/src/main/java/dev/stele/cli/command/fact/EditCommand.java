@@ -5,10 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.auth.AccessWarnings;
+import dev.stele.cli.auth.PermissionEdits;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Expect;
 import dev.stele.client.Fact;
+import dev.stele.client.Operation;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.internal.facts.Bindings;
@@ -37,6 +40,8 @@ public final class EditCommand extends StoreCommand {
 
   @Parameters(paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
+
+  @Mixin private AccessWarnings access = new AccessWarnings();
 
   @Mixin private EtcdOption etcd = new EtcdOption();
 
@@ -72,7 +77,7 @@ public final class EditCommand extends StoreCommand {
     }
     Files.deleteIfExists(draft);
     return show(
-        Json.object().put("revision", revision).put("key", key),
+        access.report(terminal(), Json.object().put("revision", revision).put("key", key)),
         "revision " + revision + (revision == fact.modRevision() ? ", unchanged" : ""));
   }
 
@@ -130,8 +135,9 @@ public final class EditCommand extends StoreCommand {
     return text.length > 0 && text[text.length - 1] == '\n';
   }
 
-  private static long write(StoreClient client, Fact<byte[]> old, byte[] value) throws Exception {
+  private long write(StoreClient client, Fact<byte[]> old, byte[] value) throws Exception {
     byte[] body = FactValues.replace(old.key().text(), old.body(), value, DRAFT);
+    access.check(PermissionEdits.warnings(client, List.of(Operation.put(old.key(), body))));
     return await(
             Bindings.put(
                 client.facts()::get,

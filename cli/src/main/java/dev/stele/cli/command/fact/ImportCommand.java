@@ -6,19 +6,26 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.auth.AccessWarnings;
+import dev.stele.cli.auth.PermissionEdits;
 import dev.stele.cli.command.fact.ImportPlan.Action;
 import dev.stele.cli.output.FactProgress;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
+import dev.stele.client.Operation;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.SteleException;
 import dev.stele.server.api.text.KeyText;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -45,6 +52,8 @@ public final class ImportCommand extends StoreCommand {
   @Option(names = "--dry-run", description = "Check the file and list the changes; write nothing.")
   private boolean dryRun;
 
+  @Mixin private AccessWarnings access = new AccessWarnings();
+
   @Override
   protected void prepare() {
     file = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
@@ -55,11 +64,26 @@ public final class ImportCommand extends StoreCommand {
     ImportPlan plan = new ImportPlan(client, file, KeyText.stored(prefix));
     try (FactProgress progress = new FactProgress(terminal())) {
       plan.make(progress);
+      access.check(PermissionEdits.warnings(client, permissions(plan)));
       if (!dryRun) {
         write(plan, new WriteBatches(client), progress);
       }
     }
-    return show(json(plan), () -> printText(plan));
+    return show(access.report(terminal(), json(plan)), () -> printText(plan));
+  }
+
+  private static List<Operation> permissions(ImportPlan plan) throws Exception {
+    List<Operation> puts = new ArrayList<>();
+    if (plan.actions().keySet().stream().anyMatch(key -> key.startsWith(PermissionEdits.PREFIX))) {
+      plan.forEach(
+          line -> {
+            if (line.key().startsWith(PermissionEdits.PREFIX) && !line.leased()) {
+              WriteBatches.Write write = plan.put(line);
+              puts.add(Operation.put(write.key(), Objects.requireNonNull(write.body())));
+            }
+          });
+    }
+    return puts;
   }
 
   /**

@@ -8,6 +8,8 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.auth.AccessWarnings;
+import dev.stele.cli.auth.PermissionEdits;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
@@ -18,6 +20,7 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.Operation;
 import dev.stele.client.PutOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
@@ -72,6 +75,8 @@ public final class PutCommand extends StoreCommand {
       paramLabel = "VALUE",
       description = "The value, or - for standard input.")
   private @Nullable String value;
+
+  @Mixin private AccessWarnings access = new AccessWarnings();
 
   @Mixin private EtcdOption etcd = new EtcdOption();
 
@@ -258,16 +263,19 @@ public final class PutCommand extends StoreCommand {
   protected int run(StoreClient client) throws Exception {
     PutOptions options = new PutOptions(expect(), Optional.ofNullable(lease), guards);
     FactKey<byte[]> target = etcd.key(key);
-    Written written =
-        await(client.facts().raw().put(target, stored(client, target.text()), options));
+    byte[] stored = stored(client, target.text());
+    access.check(PermissionEdits.warnings(client, List.of(Operation.put(target, stored))));
+    Written written = await(client.facts().raw().put(target, stored, options));
     if (body.replicas != null && written.version() > 1) {
       warnOfReset(client, written.revision() - 1);
     }
     return show(
-        Json.object()
-            .put("revision", written.revision())
-            .put("key", key)
-            .put("duplicate", written.duplicate()),
+        access.report(
+            terminal(),
+            Json.object()
+                .put("revision", written.revision())
+                .put("key", key)
+                .put("duplicate", written.duplicate())),
         "revision " + written.revision());
   }
 

@@ -9,6 +9,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.auth.AccessWarnings;
+import dev.stele.cli.auth.PermissionEdits;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.BodyFormat;
@@ -34,6 +36,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code stele txn}. */
@@ -82,6 +85,8 @@ public final class TxnCommand extends StoreCommand {
       description = "A file with the transaction, or - for standard input.")
   private String file = "";
 
+  @Mixin private AccessWarnings access = new AccessWarnings();
+
   private String text = "";
   private TxnFile txn = new TxnFile(List.of(), List.of(), List.of(), List.of());
 
@@ -94,8 +99,14 @@ public final class TxnCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     txn = TxnFile.parse(text, new KindPolicies(client)::isBytes);
+    List<String> ofThen = PermissionEdits.warnings(client, txn.then());
+    List<String> ofElse = PermissionEdits.warnings(client, txn.orElse());
+    // Either branch may run, so --strict needs both to be free of warnings.
+    access.check(ofThen.isEmpty() ? ofElse : ofThen);
     TxnResult result = await(new TxnRun(client.facts(), txn).run());
+    access.check(result.succeeded() ? ofThen : ofElse);
     ObjectNode document = new FactJson(new BodyViews(client)).txn(result, withBodies(result));
+    access.report(terminal(), document);
     if (isJson()) {
       print(document);
     } else {
