@@ -5,7 +5,7 @@ import { currentRoute } from "./lib/route.js";
 import { html, render } from "./lib/view.js";
 import { notice, text } from "./ui/parts.js";
 import { applyTheme, Shell } from "./ui/shell.js";
-import { signInForm } from "./ui/sign-in.js";
+import { keptDraft, signInForm } from "./ui/sign-in.js";
 
 const root = /** @type {HTMLElement} */ (document.getElementById("app"));
 const oneTimeCode = () => new URLSearchParams(location.hash.slice(1)).get("code");
@@ -26,6 +26,7 @@ const signInPage = () => html`
   <main class="card sign-in">
     <img src="icon.svg" alt="" /><h1>Sign in to Stele</h1>
     ${!rejectedCode && !hasToken() && cause(connection.error)}
+    ${keptDraft()}
     ${signInForm(rejectedCode ?? (hasToken() ? connection.error : undefined))}
   </main>`;
 
@@ -36,7 +37,7 @@ function draw() {
 applyTheme();
 const code = oneTimeCode();
 if (code) {
-  history.replaceState(null, "", "#/cluster");
+  history.replaceState(null, "", "#/");
   await redeem(code).catch((thrown) => (rejectedCode = asFailure(thrown)));
 }
 addEventListener("hashchange", () => (oneTimeCode() ? location.reload() : draw()));

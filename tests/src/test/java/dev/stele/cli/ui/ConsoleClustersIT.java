@@ -96,11 +96,11 @@ final class ConsoleClustersIT {
       browser.shows("body", "token:reader", "alice", "\"replicas\": 3");
       browser.has(2, "button:disabled[title='token:reader may not write desired/web']");
       browser.has(1, "button:disabled[title='token:reader may not write any key']");
-      for (String page : Browser.PAGES) {
-        browser.go(page);
-        browser.awaitLoaded();
-        browser.shows("main", "You do not have permission");
-      }
+      assertThat(browser.text("aside nav a")).isEqualTo("Changes\nFacts");
+      browser.go("cluster");
+      browser.shows("main", "nothing that your roles can read");
+      browser.go("facts?key=config/web");
+      browser.shows("main", "You do not have permission");
       browser.go("changes?prefix=desired/");
       browser.shows("tbody", "desired/web");
 
@@ -156,6 +156,10 @@ final class ConsoleClustersIT {
       browser.shows(".entries", "k100200", "k100399");
       browser.fill("[type=search]", "desired/big/k19999");
       browser.has(10, ".entries a");
+      browser.go("facts?find=199999");
+      browser.shows("main", "0 matches; searched 50,000 keys so far");
+      browser.click("Search further");
+      browser.shows(".entries", "desired/big/k199999");
       for (String page : Browser.PAGES) {
         browser.go(page);
         browser.awaitLoaded();

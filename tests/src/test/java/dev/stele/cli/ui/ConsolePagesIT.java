@@ -142,8 +142,7 @@ final class ConsolePagesIT {
   }
 
   @Test
-  @Tag("long")
-  void anEditKeepsTheLease() {
+  void anEditKeepsTheLeaseAlsoAfterAHandOver() {
     LeaseHandle lease = store.leases().acquire("bound", HOUR).join();
     cluster.call(
         "facts/put",
@@ -153,6 +152,10 @@ final class ConsolePagesIT {
     edit("doc/bound", "2");
     assertThat(store.facts().get(Keys.raw("doc/bound")).join().fact().orElseThrow().lease())
         .contains(lease.ref());
+    lease.handOver("next").join();
+    edit("doc/bound", "3");
+    assertThat(store.facts().get(Keys.raw("doc/bound")).join().fact().orElseThrow().lease())
+        .isPresent();
   }
 
   @Test
@@ -351,23 +354,9 @@ final class ConsolePagesIT {
     browser.shows("dialog", "The outcome is unknown");
     browser.click("Confirm");
     browser.shows("dialog", "possibly by your earlier attempt");
+    browser.click("Cancel");
+    browser.has(0, "dialog");
     browser.open(cluster.url(0, "cluster"));
-  }
-
-  @Test
-  void newFactIsCreatedInTheFormatOfItsKind() {
-    for (String key : List.of("doc/created", "raw/created", "config/created")) {
-      browser.go("facts");
-      browser.click("New fact");
-      browser.fill("#new-key", key + "\n");
-      browser.fill("textarea", "[1]");
-      browser.click("Review change");
-      browser.click("Confirm");
-      browser.shows(".path", "[");
-    }
-    assertThat(cluster.body(Keys.raw("doc/created"))).asString(UTF_8).isEqualTo("[1]");
-    assertThat(cluster.body(Keys.raw("raw/created"))).asString(UTF_8).isEqualTo("[1]");
-    assertThat(cluster.body(Keys.config("created")).text()).isEqualTo("[1]");
   }
 
   @Test

@@ -34,11 +34,17 @@ export function setToken(token) {
   else sessionStorage.removeItem(TOKEN);
 }
 
-/** @param {string} url @param {string} body @param {AbortSignal} signal @param {Record<string, string>} headers */
-async function post(url, body, signal, headers = {}) {
+/**
+ * @param {string} url @param {string | undefined} body undefined for a GET
+ * @param {AbortSignal} signal @param {Record<string, string>} headers
+ */
+async function send(url, body, signal, headers = {}) {
   headers["Content-Type"] = "application/json";
   if (hasToken()) headers.Authorization = `Bearer ${sessionStorage.getItem(TOKEN)}`;
-  const response = await fetch(url, { method: "POST", headers, body, signal, redirect: "manual" }).catch(unreachable);
+  const method = body === undefined ? "GET" : "POST";
+  const response = await fetch(url, { method, cache: "no-store", headers, body, signal, redirect: "manual" }).catch(
+    unreachable,
+  );
   if (response.ok) return response;
   const error = await response.json().catch(() => undefined);
   if (typeof error?.reason !== "string") throw proxyError(response.status);
@@ -64,7 +70,7 @@ function proxyError(status) {
  * @param {string} code
  */
 export async function redeem(code) {
-  const response = await post("session", JSON.stringify({ code }), AbortSignal.timeout(SILENCE_MILLIS));
+  const response = await send("session", JSON.stringify({ code }), AbortSignal.timeout(SILENCE_MILLIS));
   setToken((await response.json()).secret);
 }
 
@@ -78,20 +84,35 @@ export async function call(method, { body, ...fields } = {}, timeoutMillis = 500
   const json = JSON.stringify(fields);
   const text = body === undefined ? json : `${json.slice(0, -1)},"body":${body}}`;
   const signal = AbortSignal.timeout(timeoutMillis + GRACE_MILLIS);
-  const response = await post(`../v1/${method}`, text, signal, { "Stele-Timeout": `${timeoutMillis}ms` });
+  const response = await send(`../v1/${method}`, text, signal, { "Stele-Timeout": `${timeoutMillis}ms` });
   return parseKeepingBodies(await response.text().catch(unreachable));
 }
 
 /**
- * Streams the changes under a prefix. It throws when the stream ends or falls silent.
- * @param {string} prefix @param {number} fromRevision @param {AbortSignal} signal
+ * The stored bytes of a fact's version, which JSON responses return without their line breaks.
+ * @param {string} key @param {number} at @returns {Promise<Uint8Array | undefined>} undefined in a built-in kind
+ */
+export async function storedBytes(key, at) {
+  const url = `../v1/kv/${encodeURIComponent(key)}?raw&read.at=${at}`;
+  const response = await send(url, undefined, AbortSignal.timeout(SILENCE_MILLIS));
+  const bytes = new Uint8Array(await response.arrayBuffer().catch(unreachable));
+  return key.startsWith("config/") || response.headers.get("Content-Type")?.includes("json") ? undefined : bytes;
+}
+
+/**
+ * Streams the changes under some prefixes. It throws when the stream ends or falls silent.
+ * @param {string[]} prefixes @param {number} fromRevision @param {AbortSignal} signal
  * @returns {AsyncGenerator<{events?: {events: WatchEvent[], fragment: boolean}, progress?: {revision: number}}>}
  */
-export async function* watch(prefix, fromRevision, signal) {
-  const selector = prefix ? { prefix } : {};
+export async function* watch(prefixes, fromRevision, signal) {
+  const kinds = [...new Set(prefixes.map((prefix) => prefix.split("/")[0]))];
+  const scope =
+    prefixes.length > 1
+      ? { selector: { kinds }, keyPrefixes: prefixes }
+      : { selector: { prefix: prefixes[0] || undefined } };
   const create = {
     watchId: 1,
-    selector,
+    ...scope,
     fromRevision,
     previous: true,
     stayWithoutLeader: true,
@@ -107,7 +128,7 @@ export async function* watch(prefix, fromRevision, signal) {
   let timer = abortIfSilent();
   try {
     const either = AbortSignal.any([signal, own.signal]);
-    const response = await post("../v1/watch/watch", JSON.stringify({ create }), either).catch((thrown) =>
+    const response = await send("../v1/watch/watch", JSON.stringify({ create }), either).catch((thrown) =>
       own.signal.aborted ? interrupted() : Promise.reject(asFailure(thrown)),
     );
     const reader = (response.body ?? unreachable()).pipeThrough(new TextDecoderStream()).getReader();

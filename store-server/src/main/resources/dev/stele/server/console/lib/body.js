@@ -2,7 +2,7 @@
 // Converts between a body in the API and the text that people read and edit.
 import { diffLines } from "./diff.js";
 import { compact, indent } from "./json.js";
-import { kindOf } from "./keys.js";
+import { isEtcd, kindOf } from "./keys.js";
 
 /** @typedef {{format: string, text: string, encode?: (text: string) => string | Promise<string>}} Readable */
 
@@ -11,6 +11,9 @@ const fromBase64 = (base64) => Uint8Array.from(atob(base64), (char) => char.char
 
 /** @param {Uint8Array} bytes */
 const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+
+/** @param {Uint8Array} bytes @returns {string} the body that stands for exactly these bytes, in any kind */
+export const rawBody = (bytes) => JSON.stringify({ base64: toBase64(bytes) });
 
 /** @param {string} text */
 const utf8 = (text) => new TextEncoder().encode(text);
@@ -49,7 +52,7 @@ export function readable({ key, body }) {
     const bytes = fromBase64(value.base64);
     const text = asText(bytes);
     if (text === undefined) return { format: "binary", text: hexDump(bytes) };
-    return { format: "text", text, encode: (edited) => JSON.stringify({ base64: toBase64(utf8(edited)) }) };
+    return { format: "text", text, encode: (edited) => rawBody(utf8(edited)) };
   }
   if (kindOf(key) === "stele-auth") return { format: "text", text: value, encode: (edited) => JSON.stringify(edited) };
   const text = kindOf(key) === "config" ? asText(fromBase64(value.document)) : undefined;
@@ -81,5 +84,5 @@ export function keepLineEndings(original, draft) {
 export function blankBody(key, bodyType) {
   if (kindOf(key) === "config") return JSON.stringify({ contentType: "text/plain", document: "", sha256: "" });
   if (kindOf(key) === "stele-auth") return '""';
-  return bodyType === "BYTES" ? '{"base64":""}' : "{}";
+  return isEtcd(key) || bodyType === "BYTES" ? '{"base64":""}' : "{}";
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What all pages share: the node's revision, and how current it is.
 import { asFailure, call } from "./api.js";
+import { refreshRights } from "./rights.js";
 
 const HELLO_MILLIS = 1000;
 const STALE_MILLIS = 3000;
@@ -37,6 +38,9 @@ export async function stayConnected(changed) {
       const [before, now] = [connection.hello?.header, hello.header];
       // After a restore, the revisions in memory belong to another history.
       if (before && (before.epoch !== now.epoch || before.clusterId !== now.clusterId)) location.reload();
+      const refreshed = refreshRights(now.revision);
+      // The first page depends on the rights. Later, they must not delay the status.
+      if (!before) await refreshed;
       Object.assign(connection, { hello, error: undefined, heardAt: Date.now(), revision: now.revision });
     } catch (thrown) {
       connection.error = asFailure(thrown);

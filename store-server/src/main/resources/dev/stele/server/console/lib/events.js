@@ -3,6 +3,7 @@
 import { ApiError, asFailure, watch } from "./api.js";
 import { connection, delay, noteFloor, noteHeartbeat, whenVisible } from "./connection.js";
 import { retryMillis } from "./query.js";
+import { partsOf } from "./rights.js";
 import { useEffect, useState } from "./view.js";
 
 const MAX_EVENTS = 5000;
@@ -22,11 +23,11 @@ function append(log, events) {
 }
 
 /**
- * @param {{prefix: string, span: number, at: number}} range
+ * @param {{prefixes: string[], span: number, at: number}} range
  * @param {() => AbortSignal | undefined} nextSignal undefined once the page is closed
  * @param {(state: Query<EventLog>) => void} publish
  */
-async function follow({ prefix, span, at }, nextSignal, publish) {
+async function follow({ prefixes, span, at }, nextSignal, publish) {
   /** @type {EventLog} */
   let log = { events: [], from: 0 };
   let next = 0;
@@ -42,7 +43,7 @@ async function follow({ prefix, span, at }, nextSignal, publish) {
     if (!at && !connection.stream?.failed)
       connection.stream = { liveFrom: Infinity, heardAt: Date.now(), failed: false };
     try {
-      for await (const { events, progress } of watch(prefix, next, signal)) {
+      for await (const { events, progress } of watch(prefixes, next, signal)) {
         noteHeartbeat();
         const last = events?.events.at(-1)?.fact.modRevision ?? progress?.revision;
         if (last === undefined) continue;
@@ -67,10 +68,12 @@ async function follow({ prefix, span, at }, nextSignal, publish) {
 }
 
 /**
- * The changes under `prefix` in the `span` revisions through `at`, and all later ones if `at` is 0.
+ * The readable changes under `prefix` in the `span` revisions through `at`, and all later ones if `at` is 0.
  * @param {string} prefix @param {number} span @param {number} at
  */
 export function useEvents(prefix, span, at) {
+  const parts = partsOf(prefix)?.prefixes;
+  const prefixes = parts?.length ? parts : [prefix];
   const [state, setState] = useState(/** @type {Query<EventLog>} */ ({}));
   useEffect(() => {
     let active = true;
@@ -82,7 +85,7 @@ export function useEvents(prefix, span, at) {
     document.addEventListener("visibilitychange", hide);
     setState((old) => ({ ...old, busy: true }));
     void follow(
-      { prefix, span, at },
+      { prefixes, span, at },
       () => (active ? (stream = new AbortController()).signal : undefined),
       (news) => (latest = { ...latest, ...news }),
     );
@@ -93,6 +96,6 @@ export function useEvents(prefix, span, at) {
       clearInterval(painter);
       document.removeEventListener("visibilitychange", hide);
     };
-  }, [prefix, span, at]);
+  }, [String(prefixes), span, at]);
   return state;
 }

@@ -2,6 +2,7 @@
 // Hooks that keep a panel's data current. Each fails on its own, and keeps its last result.
 import { asFailure, call } from "./api.js";
 import { connection, delay, noteFloor, readMode, whenVisible } from "./connection.js";
+import { partsOf, rights } from "./rights.js";
 import { useEffect, useState } from "./view.js";
 
 /** Nodes log forbidden calls, so these are rarely retried. */
@@ -58,20 +59,39 @@ export function useStore(load, at, inputs = []) {
     () => load(readMode(at)),
     [at, ...inputs],
     200,
-    () => at || Math.max(connection.revision, connection.written),
+    () => `${at || Math.max(connection.revision, connection.written)} ${rights.prefixes} ${rights.keys}`,
   );
+}
+
+/**
+ * The facts under a prefix that the caller can read. A page is requested only once the previous one is consumed.
+ * @param {string} under @param {{read: object, limit: number, keysOnly?: boolean}} options
+ * @returns {AsyncGenerator<Fact, void>}
+ */
+export async function* scan(under, options) {
+  const { prefixes, keys } = partsOf(under) ?? { prefixes: [under], keys: [] };
+  for (const key of keys) {
+    const { fact } = await call("facts/get", { key, read: options.read });
+    if (fact) yield fact;
+  }
+  for (const prefix of prefixes) {
+    /** @type {string | undefined} */
+    let pageToken;
+    do {
+      const page = await call("facts/list", { ...options, prefix, pageToken });
+      yield* page.facts;
+      pageToken = page.more ? page.nextPageToken : undefined;
+    } while (pageToken);
+  }
 }
 
 /** @param {string} prefix @param {object} read @param {number} max */
 export async function listUpTo(prefix, read, max) {
   /** @type {Fact[]} */
   const facts = [];
-  /** @type {string | undefined} */
-  let pageToken;
-  do {
-    const page = await call("facts/list", { prefix, read, pageToken, limit: Math.min(1000, max - facts.length) });
-    facts.push(...page.facts);
-    pageToken = page.more ? page.nextPageToken : undefined;
-  } while (pageToken && facts.length < max);
-  return { facts, more: !!pageToken };
+  for await (const fact of scan(prefix, { read, limit: Math.min(1000, max + 1) })) {
+    if (facts.length === max) return { facts, more: true };
+    facts.push(fact);
+  }
+  return { facts, more: false };
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The URL's fragment holds the page, selection, filters and revision, so that every view has a link.
+import { stored } from "./keys.js";
+import { rights } from "./rights.js";
 
 /** @typedef {Record<string, string | number | undefined>} Params */
 
@@ -10,7 +12,8 @@ export const revisionOf = (text) => (/^\d{1,15}$/.test(text ?? "") ? Number(text
 export function currentRoute() {
   const [, page, query] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   const params = Object.fromEntries(new URLSearchParams(query));
-  return { page: page || "cluster", params, at: revisionOf(params.at) };
+  if (params.key) params.key = stored(params.key);
+  return { page: page || (rights.cluster ? "cluster" : "facts"), params, at: revisionOf(params.at) };
 }
 
 /**

@@ -5,7 +5,9 @@
  * @typedef {unknown} View anything that a template can contain
  * @typedef {{clusterId: string, epoch: number, member: string, leader: string, term: number, revision: number,
  *   leaderContactAgeMillis: number}} Header
- * @typedef {{header: Header, caller: string, clusterName: string, writeDenial?: string}} Hello
+ * @typedef {{rules: string[], prefixes: string[], keys: string[], more: boolean, cluster: boolean, watchers: boolean,
+ *   permissions: boolean}} Rights
+ * @typedef {{header: Header, caller: string, clusterName: string, writeDenial?: string, rights?: Rights}} Hello
  * @typedef {{name: string, token: number}} LeaseRef
  * @typedef {{key: string, body: string, createRevision: number, modRevision: number, version: number, by: string,
  *   timeMillis: number, lease?: LeaseRef}} Fact `body` is unparsed JSON: see `parseKeepingBodies`

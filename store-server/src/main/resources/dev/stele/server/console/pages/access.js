@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { readable } from "../lib/body.js";
 import { number } from "../lib/format.js";
-import { shown } from "../lib/keys.js";
+import { shownRule } from "../lib/keys.js";
 import { listUpTo, useStore } from "../lib/query.js";
 import { html } from "../lib/view.js";
 import {
@@ -89,7 +89,7 @@ function grantTable(grants, roles) {
 
 /** @param {Entry} role */
 function rules({ fact, lines }) {
-  const chips = lines.map((line) => html`<code>${path(line.replace(/(?<= ).*/, shown))}</code>`);
+  const chips = lines.map((line) => html`<code>${path(shownRule(line))}</code>`);
   return fact ? html`<div class="chips">${chips}</div>` : lines;
 }
 

@@ -3,6 +3,7 @@
 import { call } from "../lib/api.js";
 import { count, dateTime, number } from "../lib/format.js";
 import { usePoll, useStore } from "../lib/query.js";
+import { rights } from "../lib/rights.js";
 import { link, revisionOf } from "../lib/route.js";
 import { html } from "../lib/view.js";
 import { Body, Diff } from "../ui/code.js";
@@ -79,8 +80,8 @@ function Path({ factKey: key, revision }) {
       <ol class="path">
         ${stage("info", "access", ["Written by ", text(change.by || "an unknown author")], committed)}
         ${content(key, change, previous)}
-        <${Nodes} revision=${revision} />
-        <${Watchers} factKey=${key} revision=${revision} />
+        ${rights.cluster && html`<${Nodes} revision=${revision} />`}
+        ${rights.watchers && html`<${Watchers} factKey=${key} revision=${revision} />`}
       </ol>`;
   });
   return card(keyLink(key), stages, tools);

@@ -6,9 +6,10 @@ import { commonEnds, diffLines } from "../lib/diff.js";
 import { useEvents } from "../lib/events.js";
 import { count, dateTime, number, palette, percent, time } from "../lib/format.js";
 import { kindOf, shown, stored } from "../lib/keys.js";
+import { partsOf } from "../lib/rights.js";
 import { link, linkHere, update } from "../lib/route.js";
 import { html, useMemo } from "../lib/view.js";
-import { axis, badge, caller, card, empty, filter, legend, loaded, path, table, text } from "../ui/parts.js";
+import { axis, badge, caller, card, empty, filter, footnote, legend, loaded, path, table, text } from "../ui/parts.js";
 
 const SPANS = [500, 5000, 50_000];
 const ROWS = 100;
@@ -123,5 +124,7 @@ export function ChangesPage({ params: { prefix = "", by = "", span: spanText }, 
         ${older > connection.floor && html`<a href=${linkHere({ at: older })}>Older changes</a>`}
       </div>`;
   });
-  return card("Activity", content, tools);
+  const single = !!partsOf(stored(prefix))?.keys.length;
+  const hint = single && footnote("Keys outside your prefixes are not shown. See their history under Facts.");
+  return card("Activity", [content, hint], tools);
 }

@@ -91,8 +91,8 @@ export function FactDetail({ factKey: key, params, at }) {
       button({ verb: "Delete", key, base }),
     ];
   /** @param {Fact} old */
-  const restore = ({ body }) =>
-    writable && body !== base?.body && button({ verb: "Restore", key, base, body }, "Restore this version");
+  const restore = ({ body, modRevision: from }) =>
+    writable && body !== base?.body && button({ verb: "Restore", key, base, body, from }, "Restore this version");
   const missing = empty(at ? `This fact did not exist at revision ${number(at)}` : "This fact does not exist");
   const revisions = loaded(history, (data) =>
     data.changes.length

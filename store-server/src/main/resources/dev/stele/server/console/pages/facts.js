@@ -3,12 +3,15 @@ import { call } from "../lib/api.js";
 import { count, number } from "../lib/format.js";
 import { folderOf, shown, stored } from "../lib/keys.js";
 import { useStore } from "../lib/query.js";
+import { partsOf, readsAll, writablePrefix } from "../lib/rights.js";
 import { link, linkHere, update } from "../lib/route.js";
-import { html } from "../lib/view.js";
+import { html, useState } from "../lib/view.js";
 import { useEdit } from "../ui/edit.js";
 import { icon } from "../ui/icons.js";
 import { empty, footnote, loaded, path, Search } from "../ui/parts.js";
 import { FactDetail } from "./fact.js";
+import { Matches } from "./search.js";
+import { ownAccess } from "./tenants.js";
 
 const PAGE_KEYS = 200;
 
@@ -31,11 +34,17 @@ function breadcrumbs(prefix) {
     </nav>`;
 }
 
-/** @param {Responses["facts/list"] & {prefix: string}} list @param {Route["params"]} params */
-function entries({ prefix, prefixes, facts, more, nextPageToken, revision }, { key: selected, page }) {
+/**
+ * @typedef {{prefix: string, prefixes: string[], facts: {key: string, modRevision?: number}[], more?: boolean,
+ *   nextPageToken?: string, revision?: number}} Level
+ */
+
+/** @param {Level} list @param {Route["params"]} params */
+function entries({ prefix, prefixes, facts, more, nextPageToken, revision = 0 }, { key: selected, page }) {
   const size = prefixes.length + facts.length;
   if (!size && !more) {
-    return empty("No facts", prefix ? "No key starts with this prefix." : "Choose New fact to write one.");
+    const title = readsAll(prefix) ? "No facts" : "No facts that you can read";
+    return empty(title, prefix ? "Try another prefix." : "Choose New fact to write one.");
   }
   /** @param {string} key */
   const name = (key) => path(relative(key, folderOf(prefix)));
@@ -46,7 +55,7 @@ function entries({ prefix, prefixes, facts, more, nextPageToken, revision }, { k
   const keys = facts.map(
     ({ key, modRevision }) => html`
     <a key=${key} href=${link("facts", { prefix, page, key })} aria-current=${key === selected}>
-      ${icon("facts")}${name(key)}<small title="Revision">${number(modRevision)}</small>
+      ${icon("facts")}${name(key)}<small title="Revision">${modRevision && number(modRevision)}</small>
     </a>`,
   );
   return html`
@@ -58,30 +67,48 @@ function entries({ prefix, prefixes, facts, more, nextPageToken, revision }, { k
     </div>`;
 }
 
+/** @param {string} prefix @param {string | undefined} pageToken @param {object} read @returns {Promise<Level>} */
+async function loadLevel(prefix, pageToken, read) {
+  const parts = partsOf(prefix);
+  if (parts) return { prefix, prefixes: parts.prefixes, facts: parts.keys.map((key) => ({ key })) };
+  const request = { prefix, delimiter: "/", keysOnly: true, limit: PAGE_KEYS, pageToken, read };
+  return { ...(await call("facts/list", request)), prefix };
+}
+
+/** @param {{prefix: string, params: Route["params"], at: number}} props */
+function Folder({ prefix, params, at }) {
+  const list = useStore((read) => loadLevel(prefix, params.page, read), at, [prefix, params.page]);
+  const nothing = list.error || (list.data && !list.data.facts.length && !list.data.prefixes.length);
+  const search = html`<a href=${link("facts", { find: params.prefix })}>Search all your keys for this text</a>`;
+  return [loaded(list, (data) => entries(data, params)), nothing && params.prefix && footnote(search)];
+}
+
 /** @param {Route} route */
 export function FactsPage({ params, at }) {
-  const { key = "", prefix = folderOf(key), page } = params;
-  const request = { prefix, delimiter: "/", keysOnly: true, limit: PAGE_KEYS, pageToken: page };
-  const list = useStore(async (read) => ({ ...(await call("facts/list", { ...request, read })), prefix }), at, [
-    prefix,
-    page,
-  ]);
+  const { key = "", find = "", prefix: given = find ? "" : folderOf(key) } = params;
+  const prefix = stored(given);
+  const [attempt, setAttempt] = useState(0);
   const [dialog, button] = useEdit();
-  /** @param {string} typed */
-  const search = (typed) => update({ prefix: stored(typed), page: "", key: "", revision: "", base: "" });
-  const placeholder = html`
-    <div class="card wide-only">${empty("Select a fact", "See its body, and compare its revisions.")}</div>`;
-  const hint =
-    list.error?.reason === "FORBIDDEN" && footnote("Enter a prefix that your roles cover, such as desired/prod/.");
+  /** @param {import("../lib/route.js").Params} changes */
+  const narrow = (changes) => update({ prefix: given, page: "", key: "", revision: "", base: "", ...changes });
+  const placeholder = readsAll("")
+    ? html`<div class="card wide-only">${empty("Select a fact", "See its body, and compare its revisions.")}</div>`
+    : ownAccess();
+  const keys = find
+    ? html`
+      <${Matches} key=${JSON.stringify([prefix, find, at, attempt])} prefix=${prefix} text=${find} at=${at}
+        selected=${key} onRetry=${() => setAttempt(attempt + 1)} />`
+    : html`<${Folder} prefix=${prefix} params=${params} at=${at} />`;
+  const create = !at && button({ verb: "Create", key: writablePrefix(folderOf(prefix)) }, "New fact");
   return html`
     <div class="browser">
       <section class="card">
-        <${Search} label="Key prefix" value=${shown(prefix)} onChange=${search} />
-        <div class="row spread">
-          ${breadcrumbs(prefix)}${!at && button({ verb: "Create", key: folderOf(prefix) }, "New fact")}
-        </div>
-        ${loaded(list, (data) => entries(data, params))}
-        ${hint}
+        <${Search} label="Key prefix" value=${shown(given)}
+          onChange=${(/** @type {string} */ typed) => narrow({ prefix: typed })} />
+        <${Search} label="Search: key contains" value=${find}
+          onChange=${(/** @type {string} */ typed) => narrow({ find: typed })} />
+        <div class="row spread">${breadcrumbs(prefix)}${create}</div>
+        ${keys}
       </section>
       ${key ? html`<${FactDetail} key=${key} factKey=${key} params=${params} at=${at} />` : placeholder}
       ${dialog}

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { ownTenants, readsSome, rights } from "../lib/rights.js";
 import { AccessPage } from "./access.js";
 import { ChangePage } from "./change.js";
 import { ChangesPage } from "./changes.js";
@@ -32,3 +33,16 @@ export const PAGES = [
   { id: "access", title: "Access", summary: "Who is allowed to do what", view: AccessPage, slider: true },
   { id: "tenants", title: "Tenants", summary: "Each tenant's usage and quotas", view: TenantsPage },
 ];
+
+/** @param {string} id @returns {boolean} whether the page can show the caller anything */
+export const isUsable = (id) =>
+  ({
+    cluster: rights.cluster,
+    changes: readsSome(""),
+    leases: readsSome("lease/"),
+    members: readsSome("member/") || readsSome("claim/"),
+    rollouts: readsSome("rollout/"),
+    load: rights.cluster,
+    access: rights.permissions,
+    tenants: rights.cluster || ownTenants().length > 0,
+  })[id] ?? true;

@@ -59,7 +59,6 @@ function lane({ key, tenures }, x) {
 /** @param {Route} route */
 export function LeasesPage({ params: { prefix = "" }, at }) {
   const held = useStore((read) => listUpTo(`lease/${prefix}`, read, MAX_LANES), at, [prefix]);
-  // A caller that may read only its own prefix must not be refused for the controllers' leases.
   const overlap = CONTROLLERS.startsWith(`lease/${prefix}`) || `lease/${prefix}`.startsWith(CONTROLLERS);
   const controllers = useStore(
     async (read) => (overlap ? listUpTo(CONTROLLERS, read, MAX_CONTROLLER_LEASES) : { facts: [], more: false }),

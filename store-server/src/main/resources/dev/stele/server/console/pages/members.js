@@ -2,6 +2,7 @@
 import { COLORS, count, label, number, palette } from "../lib/format.js";
 import { folderOf, nameOf } from "../lib/keys.js";
 import { listUpTo, useStore } from "../lib/query.js";
+import { readsSome } from "../lib/rights.js";
 import { link, linkHere } from "../lib/route.js";
 import { html } from "../lib/view.js";
 import {
@@ -80,7 +81,7 @@ function MemberDetail({ member, pool, at }) {
     [lost ? "Lost at revision" : "Revision", changeLink(member.key, member.revision)],
     ["Labels", pairs(member.labels)],
     ["Capacity", pairs(member.capacity)],
-    [lost ? "Owned when it was lost" : "Owns", owned],
+    [lost ? "Owned when it was lost" : "Owns", readsSome("claim/") ? owned : "Nothing that you can read"],
   ]);
   return html`<div class="inset">${details}</div>`;
 }
@@ -147,11 +148,12 @@ export function MembersPage(route) {
   const members = useStore((read) => load(`member/${prefix}`, read, defaults), route.at, [prefix]);
   const claims = useStore((read) => loadClaims(pool, read), route.at, [pool]);
   return [
-    card(
-      "Members",
-      loaded(members, (data) => grid(data, route)),
-      filter("Name prefix", "prefix"),
-    ),
-    card("Claims", loaded(claims, pools), filter("Pool prefix", "pool")),
+    readsSome("member/") &&
+      card(
+        "Members",
+        loaded(members, (data) => grid(data, route)),
+        filter("Name prefix", "prefix"),
+      ),
+    readsSome("claim/") && card("Claims", loaded(claims, pools), filter("Pool prefix", "pool")),
   ];
 }

@@ -3,6 +3,7 @@ import { call } from "../lib/api.js";
 import { count, label, number } from "../lib/format.js";
 import { nameOf } from "../lib/keys.js";
 import { listUpTo, usePoll, useStore } from "../lib/query.js";
+import { readsAll, rights } from "../lib/rights.js";
 import { linkHere } from "../lib/route.js";
 import { html } from "../lib/view.js";
 import { useEdit } from "../ui/edit.js";
@@ -54,7 +55,8 @@ const isActive = ({ phase }) => phase !== "SUCCEEDED" && phase !== "ROLLED_BACK"
 async function loadRings({ fact, target, toRevision, phase }, read) {
   /** @param {string} key */
   const get = async (key) => (await call("facts/get", { key, read })).fact;
-  const plan = await get(`control/rollouts/${nameOf(fact.key)}`);
+  const planKey = `control/rollouts/${nameOf(fact.key)}`;
+  const plan = (readsAll(planKey) || rights.keys.includes(planKey)) && (await get(planKey));
   if (!plan) return target && phase !== "ROLLED_BACK" ? [{ key: target, revision: toRevision }] : [];
   const rings = [];
   for (const ring of JSON.parse(plan.body).rings) {
@@ -78,7 +80,7 @@ async function loadRingReports(keys) {
 
 /** @param {{rings: Ring[], target: string, at: number}} props */
 function Rings({ rings, target, at }) {
-  const keys = at ? [] : rings.map(({ key }) => key);
+  const keys = at || !rights.watchers ? [] : rings.map(({ key }) => key);
   const reports = usePoll(() => loadRingReports(keys), [keys, rings], 1000);
   const boxes = rings.map(({ key, watchers, revision }, i) => {
     const own = loaded({ data: reports.data?.get(key) }, (data) =>
@@ -91,7 +93,7 @@ function Rings({ rings, target, at }) {
           <small>${revision ? changeLink(key, revision, `Revision ${number(revision)}`) : "Not started"}</small>
         </div>
         <h3>${keyLink(key)}</h3>
-        ${!at && !reports.error && own}
+        ${keys.length > 0 && !reports.error && own}
       </li>`;
   });
   return html`

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import { call } from "../lib/api.js";
 import { bytes, number } from "../lib/format.js";
+import { shownRule } from "../lib/keys.js";
 import { usePoll } from "../lib/query.js";
+import { ownTenants, rights } from "../lib/rights.js";
 import { html } from "../lib/view.js";
 import { badge, card, empty, footnote, loaded, meter, path, table, text } from "../ui/parts.js";
 
@@ -43,7 +45,11 @@ function rates({ limits: { writes, "written-bytes": written } }) {
 
 /** @param {Responses["tenants/list"]} response */
 function usageTable({ tenants }) {
-  if (!tenants.length) return empty("No tenants", html`Add one with <code>stele tenant set</code>.`);
+  if (!tenants.length)
+    return empty(
+      rights.cluster ? "No tenants" : "Your tenant does not exist",
+      html`Add one with <code>stele tenant set</code>.`,
+    );
   const rows = tenants.toSorted((a, b) => fullest(b) - fullest(a));
   return [
     table(rows, [
@@ -53,18 +59,43 @@ function usageTable({ tenants }) {
       ["Leases", stored("leases", number)],
       ["Rate limits", rates, "muted wide-only"],
     ]),
-    footnote(html`To change a quota, run <code>stele tenant set</code>.`),
+    footnote(html`An admin can change a quota with <code>stele tenant set</code>.`),
   ];
 }
 
-async function visibleTenants() {
-  const response = await call("tenants/list", { local: true });
-  // An empty list means that there are none only to a caller that may read the cluster. Others get that error.
-  if (!response.tenants.length) await call("cluster/status");
-  return response;
+/** @param {{title: string, only?: string[]}} props */
+function Usage({ title, only }) {
+  const query = usePoll(() => call("tenants/list", { local: true }), [], 3000);
+  const chosen = (/** @type {Tenant} */ tenant) => only?.includes(tenant.name) ?? true;
+  return card(
+    title,
+    loaded(query, ({ tenants }) => usageTable({ tenants: tenants.filter(chosen) })),
+  );
 }
 
-export function TenantsPage() {
-  const tenants = usePoll(visibleTenants, [], 3000);
-  return card("Usage", loaded(tenants, usageTable));
+export const TenantsPage = () => html`<${Usage} title="Usage" />`;
+
+/** @param {string} target of a rule */
+function covered(target) {
+  const tenant = /^tenant:(.*)/.exec(target)?.[1];
+  const hint = tenant && `KIND/${tenant}/…, such as config/${tenant}/web, and the tenant's etcd prefixes`;
+  return html`${path(target)}${hint && html`<small class="line">${hint}</small>`}`;
+}
+
+/** The caller's own rules and quotas. */
+export function ownAccess() {
+  const byTarget = Map.groupBy(rights.rules.map(shownRule), (rule) => rule.slice(rule.indexOf(" ") + 1));
+  const rules = table(
+    [...byTarget],
+    [
+      ["Target", ([target]) => covered(target)],
+      ["You can", ([, own]) => own.map((rule) => rule.split(" ")[0]).join(", "), "nowrap"],
+    ],
+  );
+  const partial = rights.more && footnote("You have more rules or prefixes than are shown. Enter a prefix to open it.");
+  return html`
+    <div class="loaded">
+      ${card("Your rights", [rules, partial])}
+      ${ownTenants().length > 0 && html`<${Usage} title="Your quota" only=${ownTenants()} />`}
+    </div>`;
 }

@@ -3,40 +3,18 @@
 import { ApiError, asFailure, call } from "../lib/api.js";
 import { blankBody, keepLineEndings, readable } from "../lib/body.js";
 import { connection } from "../lib/connection.js";
+import { resumableDraft, useDraft } from "../lib/draft.js";
 import { number } from "../lib/format.js";
-import { kindOf, shown, stored } from "../lib/keys.js";
+import { isEtcd, kindOf, shown, stored } from "../lib/keys.js";
 import { usePoll } from "../lib/query.js";
 import { link } from "../lib/route.js";
 import { html, useMemo, useRef, useState } from "../lib/view.js";
+import { asStored, unlessForbidden, write, writeDenial } from "../lib/write.js";
 import { Diff } from "./code.js";
+import { consequence } from "./consequence.js";
 import { caller, Dialog, footnote, notice, path, problem } from "./parts.js";
 
-/** Long enough to outlast an election. */
-const WRITE_MILLIS = 20_000;
-
-/**
- * @typedef {object} Edit
- * @property {string} verb "Create" starts at the key, "Edit" in the editor, and any other at the confirmation
- * @property {string} key
- * @property {Fact} [base] the fact that the user saw; absent if it did not exist
- * @property {string} [body] the new body; absent for a delete
- */
-
-/** @param {Edit} edit */
-function write({ key, base, body }) {
-  const { clusterId, epoch } = connection.hello?.header ?? {};
-  const request = {
-    header: { clusterId, epoch },
-    key,
-    ...(base ? { ifRevision: base.modRevision } : { ifAbsent: true }),
-  };
-  // A put without the lease would unbind the fact.
-  if (body !== undefined) return call("facts/put", { ...request, body, lease: base?.lease }, WRITE_MILLIS);
-  return call("facts/delete", request, WRITE_MILLIS);
-}
-
-/** @param {string} key empty for any key @returns {Promise<string | undefined>} why the user may not write it */
-const writeDenial = async (key) => (await call("cluster/hello", { writeKey: key })).writeDenial;
+/** @typedef {import("../lib/write.js").Edit} Edit */
 
 /** @param {{edit: Edit, onChosen: (edit: Edit) => void, onClose: () => void}} props */
 function KeyDialog({ edit, onChosen, onClose }) {
@@ -49,8 +27,10 @@ function KeyDialog({ edit, onChosen, onClose }) {
     try {
       const denial = await writeDenial(key);
       if (denial) throw new ApiError({ reason: "FORBIDDEN", message: denial });
-      // The user may not be allowed to read policies. JSON is the usual type then.
-      const policy = await call("facts/get", { key: `kind/${kindOf(key)}` }).catch(() => undefined);
+      const get = (/** @type {string} */ key) => call("facts/get", { key }).catch(unlessForbidden);
+      // Reports an unknown kind before the user types a body.
+      await get(key);
+      const policy = isEtcd(key) ? undefined : await get(`kind/${kindOf(key)}`);
       onChosen({ ...edit, key, body: blankBody(key, JSON.parse(policy?.fact?.body ?? "{}").bodyType) });
     } catch (thrown) {
       setOutcome(problem(asFailure(thrown)));
@@ -58,7 +38,7 @@ function KeyDialog({ edit, onChosen, onClose }) {
   }
   return html`
     <${Dialog} title="New fact" onClose=${onClose}><form onSubmit=${choose}>
-      <label for="new-key">Key, such as config/prod/web</label>
+      <label for="new-key">Key, such as config/prod/web, or the etcd key /app/host</label>
       <input id="new-key" class="mono" required autofocus autocapitalize="off" spellcheck=${false} value=${typed}
         onInput=${(/** @type {{target: HTMLInputElement}} */ event) => setTyped(event.target.value)} />
       ${outcome}
@@ -68,10 +48,12 @@ function KeyDialog({ edit, onChosen, onClose }) {
     </form><//>`;
 }
 
-/** @param {{fact: Fact, onReview: (body: string) => void, onClose: () => void}} props */
-function Editor({ fact, onReview, onClose }) {
+/**
+ * @param {{fact: Fact, draft: string, setDraft: (text: string) => void, onReview: (body: string) => void,
+ *   onClose: () => void}} props
+ */
+function Editor({ fact, draft, setDraft, onReview, onClose }) {
   const { text, format, encode } = useMemo(() => readable(fact), []);
-  const [draft, setDraft] = useState(text);
   const [error, setError] = useState("");
   async function review() {
     try {
@@ -106,14 +88,25 @@ const unknownOutcome = (error) =>
     " Retrying is safe: it applies at most once.",
   ]);
 
-/** @param {{edit: Edit, onClose: () => void}} props */
-function EditDialog({ edit: initial, onClose }) {
+/** @param {Fact} [base] */
+const expected = (base) => (base ? `is still at revision ${number(base.modRevision)}` : "does not exist");
+
+/** @param {Edit} edit */
+const preview = ({ key, base, body }) => html`
+  ${body === undefined && base && consequence(base)}
+  <${Diff} factKey=${key} before=${base?.body} after=${body} />
+  ${footnote(`Applies only if the fact ${expected(base)}.`)}`;
+
+/** @param {{edit: Edit, resumed?: import("../lib/draft.js").Draft, onClose: () => void}} props */
+function EditDialog({ edit: initial, resumed, onClose }) {
   const editable = ["Create", "Edit"].includes(initial.verb);
   const [edit, setEdit] = useState(initial);
   const [step, setStep] = useState(editable ? "edit" : "review");
   const [outcome, setOutcome] = useState(/** @type {View} */ (undefined));
-  const uncertain = useRef(false);
+  const uncertain = useRef(!!resumed?.uncertain);
   const { verb, key, base, body } = edit;
+  const [text, setText] = useState(() => resumed?.text ?? (body ? readable({ key, body }).text : ""));
+  const kept = useDraft(editable ? { edit, text, uncertain: uncertain.current || step === "saving" } : undefined);
 
   /** @param {Failure} error */
   async function explain(error) {
@@ -145,13 +138,11 @@ function EditDialog({ edit: initial, onClose }) {
     setStep("review");
   }
 
-  const condition = footnote(
-    `Applies only if the fact ${base ? `is still at revision ${number(base.modRevision)}` : "does not exist"}.`,
-  );
+  const editor = html`
+    <${Editor} fact=${edit} draft=${text} setDraft=${setText} onReview=${review} onClose=${onClose} />`;
   const confirmation = html`
     ${outcome}
-    <${Diff} factKey=${key} before=${base?.body} after=${body} />
-    ${condition}
+    ${preview(edit)}
     <footer>
       <button onClick=${onClose}>Cancel</button>
       ${editable && html`<button onClick=${() => setStep("edit")}>Back</button>`}
@@ -160,8 +151,18 @@ function EditDialog({ edit: initial, onClose }) {
     </footer>`;
   return html`
     <${Dialog} title=${[verb, " ", path(shown(key))]} onClose=${onClose}>
-      ${step === "edit" ? html`<${Editor} fact=${edit} onReview=${review} onClose=${onClose} />` : confirmation}
+      ${step === "edit" ? editor : confirmation}
+      ${!kept && footnote("This draft is too large to survive a reload or a new sign-in.")}
     <//>`;
+}
+
+/** Reopens the editor that a reload or an expired token has closed. */
+export function ResumedEdit() {
+  const [closed, setClosed] = useState(false);
+  const { data: draft } = usePoll(resumableDraft, [], 60_000, () => "once");
+  return (
+    draft && !closed && html`<${EditDialog} edit=${draft.edit} resumed=${draft} onClose=${() => setClosed(true)} />`
+  );
 }
 
 /** @param {{writeKey: string, title: string, onClick: () => void}} props disabled if the user may not write the key */
@@ -179,6 +180,6 @@ export function useEdit() {
     open && html`<${lacksKey ? KeyDialog : EditDialog} edit=${open} onChosen=${setOpen} onClose=${close} />`,
     (edit, title = edit.verb) => html`
       <${WriteButton} writeKey=${edit.verb === "Create" ? "" : edit.key} title=${title}
-        onClick=${() => setOpen(edit)} />`,
+        onClick=${() => asStored(edit).then(setOpen, () => setOpen(edit))} />`,
   ];
 }

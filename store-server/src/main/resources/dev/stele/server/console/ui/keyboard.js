@@ -5,7 +5,7 @@ import { Dialog, table } from "./parts.js";
 import { step, travel } from "./slider.js";
 
 const HELP = [
-  ["1 – 8", "Open a page"],
+  ["1 – 9", "Open a page"],
   ["/", "Filter"],
   ["j  k", "Next or previous link"],
   ["[  ]", "Previous or next revision"],

@@ -5,7 +5,8 @@ import { ageMillis, connection, hasQuorum, isHeard, streamState } from "../lib/c
 import { duration, label } from "../lib/format.js";
 import { link } from "../lib/route.js";
 import { html, useErrorBoundary, useLayoutEffect, useState } from "../lib/view.js";
-import { PAGES } from "../pages/index.js";
+import { isUsable, PAGES } from "../pages/index.js";
+import { ResumedEdit } from "./edit.js";
 import { icon } from "./icons.js";
 import { onShortcut, shortcutHelp } from "./keyboard.js";
 import { badge, caller, Dialog, empty, loaded, notice } from "./parts.js";
@@ -13,9 +14,10 @@ import { acceptsTokens, signInForm, switchCaller } from "./sign-in.js";
 import { RevisionSlider } from "./slider.js";
 
 const THEME = "stele.theme";
-const MENU = PAGES.filter((page) => !page.parent);
 /** A node that has never reached a leader reports a hundred years. */
 const UNKNOWN_AGE_MILLIS = 1e12;
+
+const menuPages = () => PAGES.filter((page) => !page.parent && connection.hello && isUsable(page.id));
 
 export function applyTheme() {
   document.documentElement.style.colorScheme = localStorage.getItem(THEME) ?? "";
@@ -74,12 +76,12 @@ function sidebar(current, open) {
   const session = hasToken()
     ? html`<button class="plain" onClick=${() => switchCaller("")}>Sign out</button>`
     : acceptsTokens && html`<button class="plain" onClick=${() => open("sign-in")}>Sign in</button>`;
-  const menu = MENU.map(
+  const menu = menuPages().map(
     ({ id }) => html`<a href=${link(id)} aria-current=${id === current && "page"}>${icon(id)}${label(id)}</a>`,
   );
   return html`
     <aside>
-      <a class="brand" href="#/cluster"><img src="icon.svg" alt="" />Stele<small>${hello?.clusterName}</small></a>
+      <a class="brand" href="#/"><img src="icon.svg" alt="" />Stele<small>${hello?.clusterName}</small></a>
       <nav aria-label="Pages">
         ${menu}
       </nav>
@@ -101,8 +103,8 @@ export function Shell({ route }) {
   const [dialog, setDialog] = useState("");
   const close = () => setDialog("");
   useLayoutEffect(() => {
-    const ids = MENU.map(({ id }) => id);
-    const listener = (/** @type {KeyboardEvent} */ event) => onShortcut(event, ids, () => setDialog("help"));
+    const ids = () => menuPages().map(({ id }) => id);
+    const listener = (/** @type {KeyboardEvent} */ event) => onShortcut(event, ids(), () => setDialog("help"));
     document.addEventListener("keydown", listener);
     return () => document.removeEventListener("keydown", listener);
   }, []);
@@ -112,9 +114,13 @@ export function Shell({ route }) {
     focusMain();
   }, [title]);
   const [status, banner] = freshness(!!page?.slider && route.at > 0);
-  const content = page
-    ? html`<${Guarded} key=${page.id} view=${page.view} route=${route} />`
-    : empty("This link leads nowhere", "Choose a page from the menu.");
+  const content =
+    page && (isUsable(page.id) || route.params.prefix)
+      ? html`<${Guarded} key=${page.id} view=${page.view} route=${route} />`
+      : empty(
+          page ? "This page has nothing that your roles can read" : "This link leads nowhere",
+          "Choose a page from the menu.",
+        );
   return html`
     <button class="skip" onClick=${focusMain}>Skip to content</button>
     ${sidebar(page?.parent ?? page?.id, setDialog)}
@@ -124,6 +130,7 @@ export function Shell({ route }) {
       ${connection.hello && page?.slider && html`<${RevisionSlider} at=${route.at} />`}
       ${connection.hello ? content : loaded({ error: connection.error }, () => null)}
     </main>
+    ${connection.hello && html`<${ResumedEdit} />`}
     ${dialog === "help" && shortcutHelp(close)}
     ${
       dialog === "sign-in" &&

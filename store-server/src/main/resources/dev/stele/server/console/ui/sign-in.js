@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { setToken } from "../lib/api.js";
+import { loadDraft } from "../lib/draft.js";
 import { html } from "../lib/view.js";
 import { footnote, notice, text } from "./parts.js";
 
@@ -19,6 +20,13 @@ export const acceptsTokens = location.protocol === "https:";
 function submit(event) {
   event.preventDefault();
   switchCaller(event.target.token.value.trim());
+}
+
+/** A new `stele console` opens another tab, so there the text must be copied. */
+export function keptDraft() {
+  const draft = loadDraft();
+  const detail = acceptsTokens ? "Sign in to continue editing it." : html`<pre class="code body">${draft?.text}</pre>`;
+  return draft && notice("info", "Your draft is kept in this tab", detail);
 }
 
 /** @param {Failure} [error] why the last credential was rejected */

@@ -5,6 +5,7 @@ import { useTime } from "../lib/clock.js";
 import { connection, noteFloor } from "../lib/connection.js";
 import { number, time } from "../lib/format.js";
 import { usePoll } from "../lib/query.js";
+import { rights } from "../lib/rights.js";
 import { currentRoute, revisionOf, update } from "../lib/route.js";
 import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { icon } from "./icons.js";
@@ -31,7 +32,7 @@ export const step = (by) => travel(Math.max(1, (currentRoute().at || connection.
 /** @param {{at: number}} props */
 export function RevisionSlider({ at }) {
   // A caller that cannot read the status learns the floor from its first COMPACTED error.
-  usePoll(async () => noteFloor((await call("cluster/status")).floor), [], 15_000);
+  usePoll(async () => rights.cluster && noteFloor((await call("cluster/status")).floor), [], 15_000);
   const when = useTime(at);
   const [draft, setDraft] = useState(/** @type {string | undefined} */ (undefined));
   const timer = useRef(0);
