@@ -25,6 +25,8 @@ import picocli.CommandLine.ParameterException;
 
 /** Corrects a command line. It suggests only what Stele's own parser accepts. */
 public final class Suggestions {
+  private static final Pattern JSON_OR_INPUT =
+      Pattern.compile("(?s)-|true|false|null|-?(0|[1-9]\\d*)(\\.\\d+)?|\\s*[{\\[\"].*");
   private static final Pattern CONNECTION =
       Pattern.compile("--(endpoints|context|ca|cert|cert-key|token-file|timeout)=.*");
 
@@ -58,7 +60,7 @@ public final class Suggestions {
                     // A get may turn into a watch.
                     || takesValue(parser(List.of("watch")), flag));
     Set<String> notes = new LinkedHashSet<>();
-    Invocation meant = withLease(rewrite(given, notes), notes);
+    Invocation meant = withLease(rewriteWithKinds(given, notes), notes);
     if (problem(root, arguments).isEmpty() && normal(meant).equals(normal(given))) {
       return forRejection(meant, reason, message);
     }
@@ -70,8 +72,9 @@ public final class Suggestions {
     Optional<CommandLine> refusing =
         problem(parser(meant.arguments()), meant.arguments())
             .map(ParameterException::getCommandLine);
-    if (refusing.isEmpty() && needsKind(meant)) {
-      return Optional.of(withDeclaration(meant));
+    Optional<Suggestion> put = refusing.isEmpty() ? forOwnKind(meant) : Optional.empty();
+    if (put.isPresent()) {
+      return put;
     }
     if (refusing.isEmpty()) {
       return Optional.of(new Suggestion(line(meant.arguments()), String.join(" ", notes)))
@@ -81,6 +84,21 @@ public final class Suggestions {
     return refusing
         .filter(command -> command.getParent() != null && !meant.words().equals(given.words()))
         .map(command -> new Suggestion(command.getCommandSpec().qualifiedName() + " --help", ""));
+  }
+
+  /** The table knows only the built-in kinds, and takes any other single word for a config. */
+  private Invocation rewriteWithKinds(Invocation given, Set<String> notes) {
+    Invocation meant = rewrite(given, notes);
+    List<String> words = new ArrayList<>(given.words());
+    String last = words.isEmpty() ? "" : words.get(words.size() - 1);
+    if (meant.command().matches("get|list|watch|export|delete")
+        && notes.stream().anyMatch(note -> note.endsWith(KeyText.ETCD + last + "."))
+        && read(meant, "get", "kind/" + last).has("body")) {
+      words.set(words.size() - 1, last + "/");
+      notes.clear();
+      return rewrite(new Invocation(words, given.flags(), given.program()), notes);
+    }
+    return meant;
   }
 
   private Invocation rewrite(Invocation given, Set<String> notes) {
@@ -128,10 +146,14 @@ public final class Suggestions {
               line(line.arguments()),
               "'stele kind list' shows the kinds, but you may mean etcd's keys."));
     }
-    if (isPut
-        && words.size() == 3
-        && message.matches("(?s)body .*not (valid )?JSON.*")
-        && !words.get(2).matches("(?s)-|\\s*[{\\[].*")) {
+    return isPut && message.startsWith("body is not valid JSON")
+        ? withQuotes(line)
+        : Optional.empty();
+  }
+
+  private static Optional<Suggestion> withQuotes(Invocation line) {
+    List<String> words = line.words();
+    if (words.size() == 3 && !JSON_OR_INPUT.matcher(words.get(2)).matches()) {
       words.set(2, Json.write(TextNode.valueOf(words.get(2))));
       return Optional.of(new Suggestion(line(line.arguments()), "In JSON, a text needs quotes."));
     }
@@ -139,13 +161,22 @@ public final class Suggestions {
   }
 
   /** Asks the store, because the suggestion would otherwise fail in turn. */
-  private boolean needsKind(Invocation line) {
+  private Optional<Suggestion> forOwnKind(Invocation line) {
     String key =
         line.command().equals("put") && line.words().size() > 1 ? line.words().get(1) : "/";
-    return !KeyText.isEtcd(key)
-        && !line.flags().contains("--etcd")
-        && !BodyFormat.isBuiltIn(BodyFormat.kindOf(key))
-        && read(line, "get", key).path("reason").asText().equals(Reason.UNKNOWN_KIND.name());
+    String kind = BodyFormat.kindOf(KeyText.stored(key));
+    if (kind.startsWith("stele-")
+        || BodyFormat.isBuiltIn(kind)
+        || line.flags().contains("--etcd")) {
+      return Optional.empty();
+    }
+    JsonNode policy = read(line, "get", "kind/" + kind);
+    if (policy.path("reason").asText().equals(Reason.NOT_FOUND.name())) {
+      return Optional.of(withDeclaration(line));
+    }
+    return policy.at("/body/bodyType").asText().endsWith("JSON")
+        ? withQuotes(line)
+        : Optional.empty();
   }
 
   /** Other tools name a lease by one id. Given its name or its token, this looks up the other. */
