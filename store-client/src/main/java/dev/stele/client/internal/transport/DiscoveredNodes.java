@@ -27,6 +27,20 @@ public final class DiscoveredNodes {
     boolean replaces(Term known) {
       return !clusterId.equals(known.clusterId) || epoch != known.epoch || number > known.number;
     }
+
+    /** The generated method would be linked while a new client's first response waits. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+      return other instanceof Term term
+          && number == term.number
+          && epoch == term.epoch
+          && clusterId.equals(term.clusterId);
+    }
+
+    @Override
+    public int hashCode() {
+      return Long.hashCode(number);
+    }
   }
 
   /** Knows no nodes yet. Without {@code discovery} it never will. */
