@@ -135,8 +135,12 @@
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <xchart.version>4.0.3</xchart.version>
     <edn-java.version>0.7.1</edn-java.version>
-    <!-- The peer of `stele bench compare`. -->
+    <!-- The peers of `stele bench compare`. -->
     <jetcd.version>0.8.7</jetcd.version>
+    <curator.version>5.9.0</curator.version>
+    <zookeeper.version>3.9.4</zookeeper.version>
+    <dropwizard-metrics.version>4.1.12.1</dropwizard-metrics.version>
+    <snappy.version>1.1.10.5</snappy.version>
     <!-- Not ours: some of gRPC asks for the Android flavour, some for this one. -->
     <guava.version>33.6.0-jre</guava.version>
     <!-- Not ours: protobuf-java-util asks for less of both than gRPC does. -->

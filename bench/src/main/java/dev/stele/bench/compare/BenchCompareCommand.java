@@ -30,12 +30,15 @@ import picocli.CommandLine.Spec;
 /** {@code stele bench compare}. */
 @Command(
     name = "compare",
-    header = "Compare the performance of Stele with etcd, or with another build.",
+    header = "Compare the performance of Stele with etcd and Curator, or with another build.",
     description = {
       "Runs each system as three processes on loopback, with its default durability,"
           + " one system at a time in alternating rounds (A B C A B C). It warms each up, and"
           + " runs the same benchmarks (rows) on all. A system that is not installed is"
           + " skipped, and the table says so. Keep the machine otherwise idle.",
+      "",
+      "The lock and embedded rows are compared with Curator on ZooKeeper. Their application"
+          + " runs in a new JVM with default flags.",
       "",
       "Stele runs as the Linux archive does: with its launcher, a runtime linked from the"
           + " newest installed LTS JDK, and class archives. The report warns of any difference.",
@@ -93,7 +96,7 @@ public final class BenchCompareCommand extends OutputCommand {
       paramLabel = "NAME",
       description =
           "The systems to run, separated by commas (default: stele, stele-one-rpc-a-call,"
-              + " stele-etcd-protocol, etcd). The others are stele-tls, etcd-tls and"
+              + " stele-etcd-protocol, etcd, curator). The others are stele-tls, etcd-tls and"
               + " stele-permissions, which also authorizes each call.")
   private String[] chosen = {};
 

@@ -4,6 +4,7 @@ package dev.stele.bench.compare;
 import dev.stele.bench.system.Client;
 import dev.stele.bench.system.Security;
 import dev.stele.bench.system.Servers;
+import dev.stele.bench.system.ZooKeeperServers;
 import java.util.List;
 import java.util.Locale;
 
@@ -16,18 +17,20 @@ import java.util.Locale;
 record Contender(
     String name, Servers servers, Security security, Client client, List<String> peers) {
   static final String ETCD = "etcd";
+  static final String CURATOR = "curator";
   static final String BASELINE = "baseline";
 
   /** The ids of those that run when none is named. */
   static final List<String> DEFAULT =
-      List.of("stele", "stele-one-rpc-a-call", "stele-etcd-protocol", ETCD);
+      List.of("stele", "stele-one-rpc-a-call", "stele-etcd-protocol", ETCD, CURATOR);
 
   private static final String ETCD_TLS = "etcd (TLS)";
 
   /** All contenders, installed or not. */
   static List<Contender> all(Servers stele, Servers etcd, Servers baseline) {
     return List.of(
-        new Contender("stele", stele, Security.NONE, Client.LIBRARY, List.of(ETCD, BASELINE)),
+        new Contender(
+            "stele", stele, Security.NONE, Client.LIBRARY, List.of(ETCD, CURATOR, BASELINE)),
         new Contender("stele (one RPC a call)", stele, Security.NONE, Client.GRPC, List.of(ETCD)),
         new Contender("stele (etcd protocol)", stele, Security.NONE, Client.ETCD, List.of(ETCD)),
         new Contender("stele (TLS)", stele, Security.TLS, Client.LIBRARY, List.of(ETCD_TLS)),
@@ -36,6 +39,7 @@ record Contender(
         new Contender(BASELINE, baseline, Security.NONE, Client.LIBRARY, List.of()),
         new Contender(ETCD, etcd, Security.NONE, Client.ETCD, List.of()),
         new Contender(ETCD_TLS, etcd, Security.TLS, Client.ETCD, List.of()),
+        new Contender(CURATOR, new ZooKeeperServers(), Security.NONE, Client.CURATOR, List.of()),
         removed("zookeeper"),
         removed("ratis without a store"),
         removed("grpc echo"));
@@ -57,7 +61,13 @@ record Contender(
   }
 
   boolean supports(Row row) {
+    if (client == Client.CURATOR) {
+      return row.isOfApplication();
+    }
     return switch (row.kind) {
+      case LOCK -> client == Client.LIBRARY && security == Security.NONE;
+      // The application embeds this build.
+      case EMBEDDED -> supports(Row.LOCK_1) && !isBaseline();
       case KUBERNETES -> client == Client.ETCD;
       // The new client of these rows does not use TLS.
       case NEW_CLUSTER, NEW_LEADER -> client != Client.GRPC && security == Security.NONE;

@@ -36,6 +36,9 @@ record Goal(Row row, Client client, double must, double aim) {
           new Goal(Row.TXN_64, Client.LIBRARY, 1.5, 3),
           new Goal(Row.WATCH_DELAY, Client.LIBRARY, 1.2, 0.5),
           new Goal(Row.WATCH_RATE, Client.LIBRARY, 1.5, 3),
+          new Goal(Row.LOCK_1, Client.LIBRARY, 1.3, 0.7),
+          new Goal(Row.LOCK_8, Client.LIBRARY, 1, 0.5),
+          new Goal(Row.EMBEDDED_CPU, Client.LIBRARY, 3, 1.5),
           new Goal(Row.CLAIMS, Client.LIBRARY, 5, 10),
           new Goal(Row.CLAIMS_SPREAD, Client.LIBRARY, 5, 10),
           new Goal(Row.KUBE_CREATE, Client.ETCD, 1, 0.7),
@@ -48,7 +51,7 @@ record Goal(Row row, Client client, double must, double aim) {
   static Optional<Goal> of(Results.Pairing pair) {
     return ALL.stream()
         .filter(goal -> goal.row == pair.row() && goal.client == pair.contender().client())
-        .filter(goal -> pair.isAgainstEtcd())
+        .filter(goal -> pair.isAgainstEtcd() || pair.peer().client() == Client.CURATOR)
         .findFirst();
   }
 
@@ -75,7 +78,14 @@ record Goal(Row row, Client client, double must, double aim) {
           .filter(goal -> goal.mark(pair.ratio()).equals(SHORT))
           .map(goal -> (goal.row.unit.isRate() ? "at least " : "at most ") + goal.must + "×")
           .ifPresent(
-              must -> missed.add(what + pair.ratio().times() + " of etcd's, must be " + must));
+              must ->
+                  missed.add(
+                      what
+                          + pair.ratio().times()
+                          + " of "
+                          + pair.peer().name()
+                          + "'s, must be "
+                          + must));
       pair.p99()
           .filter(p99 -> pair.isAgainstEtcd() && p99Mark(pair.row(), p99).equals(SHORT))
           .ifPresent(p99 -> missed.add(what + "p99 " + p99.times() + " of etcd's"));

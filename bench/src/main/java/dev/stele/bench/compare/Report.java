@@ -96,7 +96,7 @@ record Report(Results results, String command) {
           .append(")\n\n");
     }
     text.append(
-        "Each cell has the median, the p99 latency in ms in parentheses, and the multiple of etcd's result.\n");
+        "Each cell has the median, the p99 latency in ms in parentheses, and the multiple of etcd's or Curator's result.\n");
     text.append("The multiple is bold if the difference exceeds the noise.\n\n");
     return text.append(Grid.brief(results).markdown()).toString();
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
+import dev.stele.bench.application.Application;
 import java.util.Locale;
 
 /** The rows of the comparison, in the order in which they are measured. */
@@ -30,6 +31,11 @@ public enum Row {
   TXN_64("transaction, 64 clients", Kind.TRANSACTION, 64, Unit.OPERATIONS),
   WATCH_DELAY("watch delay, 100 watchers at 200 puts/s", Kind.WATCH, 100, Unit.P99_MILLIS),
   WATCH_RATE("watch, 100 watchers, saturated", Kind.WATCH, 100, Unit.EVENTS),
+  LOCK_1("lock and unlock, 1 client", Kind.LOCK, 1, Unit.P50_MILLIS),
+  LOCK_8("lock hand-over among 8 clients", Kind.LOCK, Application.CONTENDERS, Unit.MILLIS),
+  EMBEDDED_START("embedded node: JVM start to first put", Kind.EMBEDDED, 1, Unit.MILLIS),
+  EMBEDDED_CPU("embedded node: CPU time until then", Kind.EMBEDDED, 1, Unit.MILLIS),
+  EMBEDDED_MEMORY("embedded node: RSS then", Kind.EMBEDDED, 1, Unit.MEGABYTES),
   LEASE_RENEWALS("lease renewals, 1,000 leases", Kind.LEASE, 8, Unit.RENEWALS),
   CLAIMS("claims, 50 claimers, a pool of 10,000", Kind.CLAIM, 50, Unit.CLAIMS),
   /** Fewer conflicts for systems whose clients choose the item. */
@@ -64,6 +70,8 @@ public enum Row {
     MIX,
     TRANSACTION,
     WATCH,
+    LOCK,
+    EMBEDDED,
     LEASE,
     CLAIM,
     KUBERNETES,
@@ -122,6 +130,11 @@ public enum Row {
       case GC_PAUSE, FAILOVER, RESTART, LARGE_STORE -> Stage.AFTER_LOAD;
       default -> Stage.LOAD;
     };
+  }
+
+  /** Whether it is compared with Curator instead of etcd. */
+  boolean isOfApplication() {
+    return kind == Kind.LOCK || kind == Kind.EMBEDDED;
   }
 
   boolean needsTls() {

@@ -31,6 +31,7 @@ final class RowLoad implements Comparison.Load {
   private final LoadRunner runner;
   private final Times times;
   private final FirstSeconds first;
+  private final ApplicationRows application;
   private final KubernetesRows kubernetes;
   private final Map<Target, Driver> drivers = new HashMap<>();
 
@@ -42,6 +43,7 @@ final class RowLoad implements Comparison.Load {
     this.runner = runner;
     this.times = times;
     this.first = new FirstSeconds(cluster, times.paced());
+    this.application = new ApplicationRows(cluster, times);
     this.kubernetes = new KubernetesRows(cluster, runner);
   }
 
@@ -98,6 +100,7 @@ final class RowLoad implements Comparison.Load {
     return switch (row.kind) {
       case NEW_CLUSTER -> first.onNewCluster(client, row);
       case NEW_LEADER -> first.atNewLeader(client, times.measured(row));
+      case LOCK, EMBEDDED -> application.measure(client, row);
       case MEMORY -> Machine.residentMemory(cluster);
       case GC_PAUSE -> longestPause();
       case KUBERNETES -> kubernetes.measure(driver(step), row);

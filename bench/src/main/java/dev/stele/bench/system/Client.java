@@ -16,7 +16,9 @@ public enum Client {
   GRPC("raw gRPC (grpc-java, direct executor), one unary call per operation, without sessions"),
   ETCD(
       "etcd's protocol over raw gRPC (grpc-java, direct executor), one unary call per operation. A"
-          + " claim is a range and a transaction, retried on conflict");
+          + " claim is a range and a transaction, retried on conflict"),
+
+  CURATOR("Curator with its default settings, and InterProcessMutex");
 
   private final String description;
 
@@ -39,6 +41,8 @@ public enum Client {
       Endpoints endpoints, int connections, int node, boolean pinned, Callable<Integer> leader) {
     Channels channels = new Channels(endpoints, connections, node, leader);
     return switch (this) {
+      case CURATOR ->
+          throw new IllegalArgumentException("Curator runs only in an application's JVM");
       case GRPC -> new SteleRpcDriver(channels);
       case ETCD -> new EtcdDriver(channels);
       case LIBRARY -> {

@@ -168,13 +168,13 @@ final class ComparisonTest {
   }
 
   @Test
-  void defaultRunMeasuresEveryRowOnBothSystems() {
+  void defaultRunMeasuresEveryRowOnSteleAndOnePeer() {
     List<Plan.Turn> turns = plan(1, List.of(Row.values()), true, Contender.DEFAULT).turns();
 
-    for (Servers servers : List.of(stele, etcd)) {
+    for (boolean isStele : List.of(true, false)) {
       assertThat(
               turns.stream()
-                  .filter(turn -> turn.servers().equals(servers))
+                  .filter(turn -> turn.servers().equals(stele) == isStele)
                   .flatMap(turn -> turn.steps().stream()))
           .extracting(Plan.Step::row)
           .containsOnly(Row.values());

@@ -63,7 +63,7 @@ final class RowLoadTest {
   @EnumSource(
       value = Row.class,
       mode = EnumSource.Mode.MATCH_NONE,
-      names = "(FIRST|LIGHT|KUBE|TLS|GC)_.*")
+      names = "(FIRST|LIGHT|KUBE|TLS|GC|LOCK|EMBEDDED)_.*")
   void everyRowHasAResult(Row row) throws Exception {
     load.warmUp(List.of(step(Row.PUT_64)));
     Measured measured = measure(row);
@@ -83,7 +83,7 @@ final class RowLoadTest {
     Servers servers = new Servers.Missing("fake", "");
 
     load.warmUp(
-        Stream.of(Client.values())
+        Stream.of(Client.LIBRARY, Client.GRPC, Client.ETCD)
             .map(client -> new Contender("fake", servers, Security.NONE, client, List.of()))
             .map(contender -> new Plan.Step(contender, Row.GET_64))
             .toList());

@@ -21,6 +21,12 @@ final class SteleServersIT {
       throws Exception {
     Map<String, String> environment = new HashMap<>(System.getenv());
     environment.put("STELE_LAUNCHER", Path.of("..", "stele").toAbsolutePath().toString());
-    ClusterTrial.run(SteleServers.find(environment, null), security, folder, Client.values());
+    ClusterTrial.run(
+        SteleServers.find(environment, null),
+        security,
+        folder,
+        Client.LIBRARY,
+        Client.GRPC,
+        Client.ETCD);
   }
 }
