@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Resolves the TLS options and variables into {@link ClientFiles}. */
 public final class ClientFileArguments {
-  static final String CA = "STELE_CA";
+  public static final String CA = "STELE_CA";
 
-  private static final String CERT = "STELE_CERT";
+  public static final String CERT = "STELE_CERT";
 
   private static final String KEY = "STELE_KEY";
 

@@ -27,7 +27,8 @@ import java.util.concurrent.TimeUnit;
 public final class ShortCommands {
   private static final List<String> COMMANDS =
       List.of(
-          "put desired/rehearsal --replicas 1",
+          // The first TLS handshake can outlast the default timeout on a busy machine.
+          "put desired/rehearsal --replicas 1 --timeout 60s",
           "get desired/rehearsal",
           "get desired/rehearsal -o json",
           "get desired/nothing",

@@ -45,6 +45,7 @@ final class LauncherIT {
         """
         printf '%s\\n' "LC_ALL=${LC_ALL-none}" "$@"
         [[ $1 != -XX:ArchiveClassesAtExit=* ]] || echo archive | tee -a "$BUILDS.archives" >"${1#*=}"
+        [[ $1 != -XX:AOTCacheOutput=* ]] || echo linked >"${1#*=}"
         [[ " $* " == *" rehearse "*" -- "* ]] || exit 0
         while [[ $1 != -- ]]; do shift; done
         shift
@@ -104,6 +105,11 @@ final class LauncherIT {
     assertThat(folder.resolve("home/archives/server-17.0.1.jsa")).exists();
     run("home/bin/stele", "C.UTF-8", "--archive-classes");
     assertThat(Files.readString(folder.resolve("builds.archives")).lines()).hasSize(4);
+
+    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
+    assertThat(run("home/bin/stele", "C.UTF-8", "get"))
+        .containsPattern("-XX:SharedArchiveFile=.*/cds-25.0.1.jsa");
+    assertThat(folder.resolve("home/archives/cds-25.0.1.jsa")).hasContent("linked");
   }
 
   @Test

@@ -2,13 +2,15 @@
 package dev.stele.cli.server;
 
 import dev.stele.cli.CliCommand;
-import dev.stele.cli.Contexts;
+import dev.stele.cli.ClientFileArguments;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Target;
 import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.tls.TlsFiles;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -40,21 +42,25 @@ public final class RehearseCommand extends CliCommand {
   public Integer call() throws IOException, InterruptedException {
     LoadedConfig loaded = config.load(terminal());
     ServerLog.open(loaded.config().log(), "rehearsal");
-    try (LocalCluster cluster = LocalCluster.start(NODES)) {
+    // Commands use TLS, and the Java client in their process uses plaintext.
+    try (LocalCluster cluster = LocalCluster.start(NODES, Map.of("tls.mode", "allow"))) {
       // The clients run in another process, so that their classes stay out of the nodes' archive.
       if (!command.isEmpty()) {
-        runCommand(String.join(",", cluster.endpoints()));
+        runCommand(String.join(",", cluster.endpoints()), cluster.client("rehearsal"));
       }
     }
     return ExitCode.OK;
   }
 
-  private void runCommand(String endpoints) throws IOException, InterruptedException {
+  private void runCommand(String endpoints, TlsFiles tls) throws IOException, InterruptedException {
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.DISCARD);
-    builder.environment().remove(Contexts.VARIABLE);
+    // The caller's context and credentials are for another cluster.
+    builder.environment().keySet().removeIf(name -> name.startsWith("STELE_"));
+    builder.environment().put(ClientFileArguments.CA, tls.authorities().toString());
+    builder.environment().put(ClientFileArguments.CERT, tls.certificate().orElseThrow().toString());
     builder.environment().put(Target.ENDPOINTS_VARIABLE, endpoints);
     Process process = builder.start();
     if (!process.waitFor(COMMAND_SECONDS, TimeUnit.SECONDS)) {
