@@ -3,6 +3,7 @@ package dev.stele.server.transport.call;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import dev.stele.server.common.Lazy;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Permissions.JwtIssuer;
 import dev.stele.server.request.JwtVerifier.Valid;
@@ -23,20 +24,26 @@ final class JwtCache {
 
   private static final int ENTRY_BYTES = 256;
 
-  private final Cache<String, Valid> jwts;
+  private final Lazy<Cache<String, Valid>> jwts;
 
   /** By {@code iss}. The entries share these, because their weight does not include the keys. */
   private final Map<String, Optional<JwtIssuer>> issuers = new HashMap<>();
 
   JwtCache(long maxBytes) {
-    jwts = CacheBuilder.newBuilder().maximumWeight(maxBytes).weigher(JwtCache::weight).build();
+    jwts =
+        new Lazy<>(
+            () ->
+                CacheBuilder.newBuilder()
+                    .maximumWeight(maxBytes)
+                    .weigher(JwtCache::weight)
+                    .build());
   }
 
   /**
    * Empty unless the JWT was verified with an issuer of {@code permissions}, and has not expired.
    */
   Optional<Valid> get(String sha256, Permissions permissions, long nowMillis) {
-    return Optional.ofNullable(jwts.getIfPresent(sha256))
+    return Optional.ofNullable(jwts.get().getIfPresent(sha256))
         .filter(
             valid ->
                 nowMillis < valid.expiresAtMillis()
@@ -48,10 +55,10 @@ final class JwtCache {
     if (issuers
         .entrySet()
         .removeIf(each -> !each.getValue().equals(permissions.issuer(each.getKey())))) {
-      jwts.asMap().values().removeIf(old -> !issuers.containsKey(old.iss()));
+      jwts.get().asMap().values().removeIf(old -> !issuers.containsKey(old.iss()));
     }
     Optional<JwtIssuer> shared = issuers.computeIfAbsent(valid.iss(), iss -> valid.issuer());
-    jwts.put(sha256, new Valid(valid.caller(), valid.expiresAtMillis(), valid.iss(), shared));
+    jwts.get().put(sha256, new Valid(valid.caller(), valid.expiresAtMillis(), valid.iss(), shared));
   }
 
   private static int weight(String sha256, Valid valid) {
