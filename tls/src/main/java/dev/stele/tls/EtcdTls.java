@@ -213,7 +213,7 @@ public final class EtcdTls implements ServerTls {
         CertificateName.fingerprint(certificate),
         CertificateName.keyFingerprint(certificate),
         certificate.getNotAfter().toInstant(),
-        List.of());
+        id -> false);
   }
 
   /** The caller of a certificate without a URI. */

@@ -39,6 +39,11 @@ public final class HostNodeIds {
     }
   }
 
+  /** The same, or for one of the hosts to which that node has {@code moved}. */
+  static boolean matches(String id, List<String> hosts, List<String> moved) {
+    return matches(id, hosts) || moved.stream().anyMatch(host -> matches(of(host, ""), hosts));
+  }
+
   private static String hash(String host) {
     return digits(
         HostName.address(host)

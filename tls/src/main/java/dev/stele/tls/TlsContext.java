@@ -24,6 +24,8 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -82,7 +84,12 @@ public final class TlsContext implements ServerTls {
    *
    * @param isByHost whether certificates identify nodes by their hosts: see {@link HostNodeIds}
    */
-  private record NodeName(String cluster, String id, boolean isByHost) {
+  private record NodeName(
+      String cluster, String id, boolean isByHost, Function<String, List<String>> hosts) {
+    NodeName(String cluster, String id) {
+      this(cluster, id, false, any -> List.of());
+    }
+
     CertificateName name() {
       return id.startsWith(RELAY)
           ? CertificateName.relay(cluster, id.substring(RELAY.length()))
@@ -120,7 +127,7 @@ public final class TlsContext implements ServerTls {
    * @param fingerprint its certificate's fingerprint
    * @param keyFingerprint its public key's fingerprint
    * @param expires when its certificate expires
-   * @param nodeHosts the hosts whose nodes it may be, where certificates identify nodes by those
+   * @param hostsNode which nodes it may be, where certificates identify nodes by their hosts
    */
   public record Peer(
       CertificateName name,
@@ -128,10 +135,10 @@ public final class TlsContext implements ServerTls {
       String fingerprint,
       String keyFingerprint,
       Instant expires,
-      List<String> nodeHosts) {
+      Predicate<String> hostsNode) {
     /** Whether its certificate allows it to be the node {@code id}. */
     public boolean mayBe(String id) {
-      return node.equals(Optional.of(id)) || HostNodeIds.matches(id, nodeHosts);
+      return node.equals(Optional.of(id)) || hostsNode.test(id);
     }
   }
 
@@ -161,7 +168,7 @@ public final class TlsContext implements ServerTls {
   public static TlsContext ofNode(
       TlsFiles files, String cluster, String id, TlsPolicy policy, Clock clock)
       throws CertificateProblem {
-    return new TlsContext(files, Optional.of(new NodeName(cluster, id, false)), policy, clock);
+    return new TlsContext(files, Optional.of(new NodeName(cluster, id)), policy, clock);
   }
 
   /**
@@ -169,11 +176,24 @@ public final class TlsContext implements ServerTls {
    * named by its common name, and every caller must present a certificate.
    *
    * @param id from {@link HostNodeIds}, like the ids of all other nodes
+   * @param hosts the current hosts of a node by its id, which has only its first one; never blocks
    */
   public static TlsContext ofHostNode(
-      TlsFiles files, String cluster, String id, TlsPolicy policy, Clock clock)
+      TlsFiles files,
+      String cluster,
+      String id,
+      Function<String, List<String>> hosts,
+      TlsPolicy policy,
+      Clock clock)
       throws CertificateProblem {
-    return new TlsContext(files, Optional.of(new NodeName(cluster, id, true)), policy, clock);
+    return new TlsContext(
+        files, Optional.of(new NodeName(cluster, id, true, hosts)), policy, clock);
+  }
+
+  private Predicate<String> hostsNode(List<String> certified) {
+    return id ->
+        !certified.isEmpty()
+            && HostNodeIds.matches(id, certified, self.orElseThrow().hosts().apply(id));
   }
 
   boolean isByHost() {
@@ -372,14 +392,14 @@ public final class TlsContext implements ServerTls {
   private void requireNode(X509Certificate certificate, String id) throws CertificateProblem {
     if (isByHost()) {
       List<String> hosts = CertificateName.hosts(certificate);
-      if (!HostNodeIds.matches(id, hosts)) {
+      if (!hostsNode(hosts).test(id)) {
         throw new CertificateProblem(
             "the certificate of %s is for the hosts %s, but must be for the host in the peer URL of node %s"
                 .formatted(CertificateName.display(certificate), hosts, id));
       }
       return;
     }
-    NodeName needed = new NodeName(self.orElseThrow().cluster(), id, false);
+    NodeName needed = new NodeName(self.orElseThrow().cluster(), id);
     if (CertificateName.of(certificate).filter(needed::isNamedBy).isEmpty()) {
       throw new CertificateProblem(
           "the certificate is for %s, but must be for %s"
@@ -572,7 +592,7 @@ public final class TlsContext implements ServerTls {
                     CertificateName.fingerprint(certificate),
                     CertificateName.keyFingerprint(certificate),
                     certificate.getNotAfter().toInstant(),
-                    nodeHosts(chain)));
+                    hostsNode(nodeHosts(chain))));
   }
 
   private Optional<CertificateName> name(X509Certificate certificate) {
@@ -652,8 +672,7 @@ public final class TlsContext implements ServerTls {
   /** Whether a certificate with the name {@code shown} is valid for the peer {@code relay/ID}. */
   public boolean isRelay(CertificateName shown, String peer) {
     return peer.matches("relay/[a-z0-9][a-z0-9-]{0,62}")
-        && self.filter(own -> new NodeName(own.cluster(), peer, false).isNamedBy(shown))
-            .isPresent();
+        && self.filter(own -> new NodeName(own.cluster(), peer).isNamedBy(shown)).isPresent();
   }
 
   void checkCaller(X509Certificate[] chain) throws CertificateProblem {

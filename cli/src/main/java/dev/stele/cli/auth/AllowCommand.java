@@ -12,7 +12,8 @@ import picocli.CommandLine.Command;
 @Command(
     name = "allow",
     header = "Undo 'stele auth deny'.",
-    description = "The caller's granted roles apply again.",
+    description =
+        "The caller's granted roles apply again. A removed node must be allowed before its id is added again.",
     footer = {"  stele auth allow alice", "  stele auth allow found.crt"})
 public final class AllowCommand extends DenialSubcommand {
 
@@ -25,10 +26,7 @@ public final class AllowCommand extends DenialSubcommand {
   void change(AuthFacts facts, Subject subject) {
     Denials denials = new Denials(facts);
     List<Denial> lifted = denials.of(subject);
-    if (lifted.stream().anyMatch(Denial::isOfRemovedNode)) {
-      throw CliException.badInput(
-          "NAME", subject.name() + " was removed from the cluster, and stays denied permanently");
-    }
+
     lifted.forEach(denial -> facts.put(denial.fact(), List.of()));
     Optional<String> other =
         denials.all().stream()

@@ -17,9 +17,6 @@ final class Denials {
   private static final int HASH_CHARS = 16;
   private static final int OWNER_MAX_CHARS = 180;
 
-  /** The store denies a node's name when it removes the node. */
-  private static final String REMOVED_NODE = AuthFacts.DENIAL + "node-";
-
   private final AuthFacts facts;
 
   Denials(AuthFacts facts) {
@@ -44,10 +41,6 @@ final class Denials {
 
     boolean isOfCertificate() {
       return fact.startsWith(OF);
-    }
-
-    boolean isOfRemovedNode() {
-      return fact.startsWith(REMOVED_NODE);
     }
 
     /** The same for a key and its certificates. */

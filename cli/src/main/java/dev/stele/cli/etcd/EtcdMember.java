@@ -2,6 +2,7 @@
 package dev.stele.cli.etcd;
 
 import dev.stele.server.api.etcd.member.PeerUrl;
+import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.port.NodeAddress;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A member's node id, and the cluster that it first started in. It is saved beside the data,
@@ -32,6 +34,32 @@ record EtcdMember(String id, List<NodeAddress> nodes, boolean joins) {
   static EtcdMember founder(PeerUrl own, List<PeerUrl> all, String seed) {
     return new EtcdMember(
         own.newNode(seed).id(), all.stream().map(url -> url.newNode(seed)).toList(), false);
+  }
+
+  /**
+   * This member at the URL that it now advertises. etcd's default URL is on loopback, and stays in
+   * many configuration files, so it replaces no other.
+   */
+  EtcdMember at(PeerUrl url) {
+    NodeAddress own = url.node(id);
+    if (nodes.contains(own)
+        || (isLoopback(own) && !nodes.stream().allMatch(EtcdMember::isLoopback))) {
+      return this;
+    }
+    // A peer that has moved away may be saved with the same address.
+    List<String> taken = List.of(own.api(), own.raft());
+    Stream<NodeAddress> others =
+        nodes.stream()
+            .filter(
+                node ->
+                    !node.id().equals(id)
+                        && !taken.contains(node.api())
+                        && !taken.contains(node.raft()));
+    return new EtcdMember(id, Stream.concat(Stream.of(own), others).toList(), joins);
+  }
+
+  private static boolean isLoopback(NodeAddress node) {
+    return new Endpoint(PeerUrl.of(node, false).host(), 0).isLoopback();
   }
 
   /** The node's {@code node.data-dir}. */

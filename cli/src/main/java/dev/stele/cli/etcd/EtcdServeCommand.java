@@ -80,6 +80,16 @@ public final class EtcdServeCommand extends CliCommand {
     }
   }
 
+  private static LoadedConfig withData(EtcdFlagSettings settings) throws IOException {
+    EtcdMember saved = EtcdMember.read(settings.memberDirectory());
+    EtcdMember member = saved.at(settings.peerUrl());
+    LoadedConfig loaded = settings.load(member);
+    if (!member.equals(saved)) {
+      member.write(settings.memberDirectory());
+    }
+    return loaded;
+  }
+
   /** Prepares the data directory, and returns the node's configuration. */
   static LoadedConfig prepare(Terminal terminal, List<String> arguments)
       throws IOException, InterruptedException {
@@ -97,12 +107,12 @@ public final class EtcdServeCommand extends CliCommand {
     }
     if (EtcdMember.hasData(directory)) {
       EtcdMember.keepEtcdOut(directory);
-      return settings.load(EtcdMember.read(directory));
+      return withData(settings);
     }
     if (settings.peerUrl().apiOffset() != PeerUrl.DEFAULT_API_OFFSET
         && flags.get(PeerUrls.OFFSET_FLAG).isEmpty()) {
       // A cluster that release 0.4.0 formed has the default offset, whatever its flags suggest.
-      if (!new MemberLookup(flags, settings).listedIds(PeerUrl.DEFAULT_API_OFFSET).isEmpty()) {
+      if (new MemberLookup(flags, settings).identity(PeerUrl.DEFAULT_API_OFFSET).isKnown()) {
         flags.set(PeerUrls.OFFSET_FLAG, PeerUrl.DEFAULT_API_OFFSET);
         settings = new EtcdFlagSettings(flags, terminal);
       }

@@ -5,10 +5,10 @@ import dev.stele.cli.CliException;
 import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.DataDirectoryException;
+import dev.stele.server.lifecycle.MemberIdentity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Set;
 
 /**
  * A member that starts without data while no peer responds derives its id and API port from the
@@ -60,12 +60,12 @@ final class GuessedMember {
     EtcdMember guess = EtcdMember.read(settings.memberDirectory());
     // The settings may suggest another offset than the one that the first start has saved.
     int offset = PeerUrl.of(guess.nodes().get(0), false).apiOffset();
-    Set<String> ids = peers.listedIds(offset);
-    if (!ids.isEmpty()) {
-      return !ids.contains(guess.id());
+    MemberIdentity identity = peers.identity(offset);
+    if (identity.isKnown()) {
+      return identity.contradicts(guess.id());
     }
     return offset != PeerUrl.DEFAULT_API_OFFSET
         && flags.get(PeerUrls.OFFSET_FLAG).isEmpty()
-        && !peers.listedIds(PeerUrl.DEFAULT_API_OFFSET).isEmpty();
+        && peers.identity(PeerUrl.DEFAULT_API_OFFSET).isKnown();
   }
 }

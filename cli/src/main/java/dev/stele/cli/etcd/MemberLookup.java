@@ -3,15 +3,18 @@ package dev.stele.cli.etcd;
 
 import com.google.common.net.InetAddresses;
 import dev.stele.cli.CliException;
-import dev.stele.proto.peer.v1.EtcdRosterEntry;
 import dev.stele.proto.peer.v1.EtcdRosterGrpc;
 import dev.stele.proto.peer.v1.EtcdRosterRequest;
 import dev.stele.proto.peer.v1.EtcdRosterResponse;
 import dev.stele.server.api.etcd.member.PeerUrl;
+import dev.stele.server.lifecycle.MemberIdentity;
+import dev.stele.server.lifecycle.MemberIdentity.Unlisted;
+import dev.stele.server.lifecycle.MemberIdentity.Verdict;
 import dev.stele.server.net.HostResolverProvider;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.transport.call.PeerClient;
 import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.HostNodeIds;
 import dev.stele.tls.HostResolver;
 import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsFiles;
@@ -30,17 +33,14 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Finds the node id of a member without data, which etcd's flags do not have, from the {@code
- * --initial-*} flags and its peers. Whether the node founds, joins or rejoins is up to its
- * lifecycle.
+ * --initial-*} flags and its peers. {@link MemberIdentity} has the rules.
  */
 final class MemberLookup {
   /** Long enough for the first TLS handshake of a JVM on a busy machine. */
@@ -103,26 +103,50 @@ final class MemberLookup {
     return List.copyOf(members.values());
   }
 
-  /** The ids of this member's URL, at the peers that respond at this distance from their URLs. */
-  Set<String> listedIds(int apiOffset) throws IOException {
-    return ownIds(
-        ask(all.stream().map(peer -> peer.withApiOffset(apiOffset)).toList()), entry -> true);
+  /** Asks the peers at this distance from their URLs. */
+  MemberIdentity identity(int apiOffset) throws IOException {
+    return ask(all.stream().map(peer -> peer.withApiOffset(apiOffset)).toList());
   }
 
   EtcdMember member() throws IOException, InterruptedException {
-    if (flags.choice("initial-cluster-state", "new", "existing").equals("existing")) {
-      return join();
+    Verdict verdict =
+        flags.choice("initial-cluster-state", "new", "existing").equals("existing")
+            ? join()
+            : ask(all.size() == 1 ? caller() : all).founding(all.size());
+    if (verdict instanceof MemberIdentity.Added added) {
+      // It can check the certificate of a peer that has moved only if it knows the new host.
+      Stream<NodeAddress> moved =
+          added.peers().stream()
+              .filter(
+                  node -> !HostNodeIds.matches(node.id(), List.of(PeerUrl.of(node, false).host())));
+      return new EtcdMember(
+          added.id(), Stream.concat(Stream.of(own.node(added.id())), moved).toList(), true);
     }
-    boolean alone = all.size() == 1;
-    List<EtcdRosterResponse> rosters = ask(alone ? caller() : all);
-    if (hasStarted(rosters)) {
-      return listed(rosters);
+    if (verdict instanceof MemberIdentity.Listed listed) {
+      return new EtcdMember(listed.id(), listed.nodes(), listed.started());
     }
-    // The members that once joined a single founder must not take a new one for their old peer.
-    return EtcdMember.founder(
-        own,
-        all,
-        alone ? UUID.randomUUID().toString() : flags.get("initial-cluster-token", "etcd-cluster"));
+    return switch ((Unlisted) verdict) {
+      case FOUNDER ->
+          EtcdMember.founder(own, all, flags.get("initial-cluster-token", "etcd-cluster"));
+      case SOLE_FOUNDER -> EtcdMember.founder(own, all, UUID.randomUUID().toString());
+      case NO_RESPONSE ->
+          throw CliException.unavailable("no member of --initial-cluster responds: " + failures)
+              .withAdvice(
+                  "Check that these ports are open, and that --api-port-offset is the same as on the other members.");
+      case NOT_ADDED ->
+          throw EtcdFlags.invalid(
+              "initial-cluster-state",
+              "is existing, but no member was added at "
+                  + own
+                  + ": run 'etcdctl member add' first");
+      case IRREPARABLE ->
+          throw EtcdFlags.invalid(
+              "data-dir",
+              "is empty, but the member at "
+                  + own
+                  + " has already run: use 'etcdctl member remove' and 'etcdctl member add', then start"
+                  + " with --initial-cluster-state=existing");
+    };
   }
 
   /**
@@ -165,77 +189,31 @@ final class MemberLookup {
     }
   }
 
-  private EtcdMember join() throws IOException, InterruptedException {
-    List<EtcdRosterResponse> rosters = List.of();
-    for (int attempt = 0; attempt < JOIN_ATTEMPTS; attempt++) {
-      Thread.sleep(attempt == 0 ? 0 : JOIN_PAUSE.toMillis());
-      rosters = ask(all);
-      Set<String> inRaft = ownIds(rosters, entry -> !entry.getPending());
-      Set<String> added = ownIds(rosters, entry -> !inRaft.contains(entry.getId()));
-      if (added.size() == 1) {
-        String id = added.iterator().next();
-        return new EtcdMember(id, List.of(own.node(id)), true);
+  private Verdict join() throws IOException, InterruptedException {
+    for (int attempt = 1; ; attempt++) {
+      Verdict verdict = ask(all).joining();
+      if (attempt == JOIN_ATTEMPTS
+          || (verdict != Unlisted.NO_RESPONSE && verdict != Unlisted.NOT_ADDED)) {
+        return verdict;
       }
-      if (added.isEmpty() && inRaft.size() == 1) {
-        return listed(rosters);
-      }
+      Thread.sleep(JOIN_PAUSE.toMillis());
     }
-    if (rosters.stream().allMatch(roster -> roster.getMembersCount() == 0)) {
-      throw CliException.unavailable("no member of --initial-cluster responds: " + failures)
-          .withAdvice(
-              "Check that these ports are open, and that --api-port-offset is the same as on the other members.");
-    }
-    throw EtcdFlags.invalid(
-        "initial-cluster-state",
-        "is existing, but no member was added at " + own + ": run 'etcdctl member add' first");
   }
 
-  private Set<String> ownIds(List<EtcdRosterResponse> rosters, Predicate<EtcdRosterEntry> wanted) {
-    return rosters.stream()
-        .flatMap(roster -> roster.getMembersList().stream())
-        .filter(entry -> isOwn(entry) && wanted.test(entry))
-        .map(EtcdRosterEntry::getId)
-        .collect(Collectors.toSet());
-  }
-
-  private boolean isOwn(EtcdRosterEntry entry) {
-    return entry.getRaft().equals(own.address());
-  }
-
-  private boolean hasStarted(List<EtcdRosterResponse> rosters) {
-    return !ownIds(rosters, EtcdRosterEntry::getStarted).isEmpty();
-  }
-
-  /** The member that the cluster has at this URL: a late founder, or one that has lost its data. */
-  private EtcdMember listed(List<EtcdRosterResponse> rosters) {
-    boolean started = hasStarted(rosters);
-    if (started && rosters.stream().noneMatch(EtcdRosterResponse::getRepairs)) {
-      throw EtcdFlags.invalid(
-          "data-dir",
-          "is empty, but the member at "
-              + own
-              + " has already run: use 'etcdctl member remove' and 'etcdctl member add', then start"
-              + " with --initial-cluster-state=existing");
-    }
-    Predicate<EtcdRosterEntry> isSelf =
-        entry -> isOwn(entry) && !entry.getPending() && entry.getStarted() == started;
-    List<EtcdRosterEntry> members =
-        rosters.stream()
-            .map(EtcdRosterResponse::getMembersList)
-            .filter(entries -> entries.stream().anyMatch(isSelf))
-            .findFirst()
-            .orElseThrow();
-    return new EtcdMember(
-        members.stream().filter(isSelf).findFirst().orElseThrow().getId(),
-        members.stream()
-            .filter(entry -> !entry.getPending())
-            .map(entry -> new NodeAddress(entry.getId(), entry.getApi(), entry.getRaft()))
+  private static MemberIdentity.Roster roster(EtcdRosterResponse response) {
+    return new MemberIdentity.Roster(
+        response.getMembersList().stream()
+            .map(
+                it ->
+                    new MemberIdentity.Entry(
+                        new NodeAddress(it.getId(), it.getApi(), it.getRaft()),
+                        it.getPending(),
+                        it.getStarted()))
             .toList(),
-        started);
+        response.getRepairs());
   }
 
-  /** The members as each responding peer knows them. */
-  private List<EtcdRosterResponse> ask(List<PeerUrl> peers) throws IOException {
+  private MemberIdentity ask(List<PeerUrl> peers) throws IOException {
     ChannelCredentials credentials = InsecureChannelCredentials.create();
     if (settings.peerFiles().isPresent() && !peers.isEmpty()) {
       TlsContext tls = clientOf(settings.peerFiles().get());
@@ -245,13 +223,13 @@ final class MemberLookup {
               .trustManager(tls.servers())
               .build();
     }
-    List<EtcdRosterResponse> known = new ArrayList<>();
+    List<MemberIdentity.Roster> known = new ArrayList<>();
     for (PeerUrl peer : peers) {
       if (!peer.address().equals(own.address())) {
-        known.add(ask(peer, credentials));
+        known.add(roster(ask(peer, credentials)));
       }
     }
-    return known;
+    return new MemberIdentity(own.address(), known);
   }
 
   private static TlsContext clientOf(TlsFiles files) {

@@ -4,6 +4,7 @@ package dev.stele.server.boot;
 import dev.stele.server.boot.config.SecretFile;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.AnonymousCallers;
+import dev.stele.server.common.MemberHosts;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
@@ -154,14 +155,17 @@ final class CredentialRefresh implements AutoCloseable {
     StoreConfig.Tls own = config.tls();
     String cluster = config.cluster().name();
     String id = PartSettings.peerId(config);
+    MemberHosts hosts = new MemberHosts(config.cluster().nodes());
     TlsContext context =
         config.etcd().name().isEmpty()
             ? TlsContext.ofNode(own.files(), cluster, id, own.policy(), Clock.systemUTC())
-            : TlsContext.ofHostNode(own.files(), cluster, id, own.policy(), Clock.systemUTC());
+            : TlsContext.ofHostNode(
+                own.files(), cluster, id, hosts, own.policy(), Clock.systemUTC());
     context
         .warning()
         .ifPresent(why -> log.atWarn().addKeyValue("node", config.node().id()).log(why));
     NodeTls tls = NodeTls.of(own.mode(), context, etcd(config, Optional.of(context)));
+    tls.useHosts(hosts);
     if (config.relay().isOn()) {
       tls.alwaysCallWithTls();
     }

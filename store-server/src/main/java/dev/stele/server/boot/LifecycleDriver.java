@@ -152,7 +152,7 @@ final class LifecycleDriver implements Lifecycle {
   static StartException removedBefore(Path directory, String node) {
     return new DataDirectoryException(
         ("%s belongs to node %s, which was removed from the cluster and must not vote"
-                + " again. To bring this machine back, give it a new node.id and an empty"
+                + " again. To bring this machine back, give it an empty"
                 + " node.data-dir, set cluster.join: true, and add it with 'stele cluster add'.")
             .formatted(directory, node));
   }

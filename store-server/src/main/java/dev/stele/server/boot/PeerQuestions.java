@@ -2,6 +2,7 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.PeerSurvey;
 import dev.stele.server.consensus.Replication;
 import dev.stele.server.consensus.ratis.RaftDirectory;
@@ -87,12 +88,10 @@ final class PeerQuestions implements AutoCloseable {
       SetAsideReason reason, List<NodeAddress> peers, boolean waits)
       throws IOException, InterruptedException {
     String clusterId = RaftDirectory.cluster(directory.raft()).orElse("");
+    NodeTls tls = CredentialRefresh.open(config);
+    tls.follow(() -> peers);
     try (PeerSurvey leaders =
-        new PeerSurvey(
-            config.cluster().name(),
-            PartSettings.identity(config),
-            CredentialRefresh.open(config),
-            ticker)) {
+        new PeerSurvey(config.cluster().name(), PartSettings.identity(config), tls, ticker)) {
       long deadlineNanos = ticker.nanos() + CONSENT_WAIT.toNanos();
       while (true) {
         Optional<String> objection =

@@ -26,6 +26,9 @@ public enum Marker {
   CLUSTER_ID("cluster-id"),
   EPOCH("epoch"),
   RESTORED_TERM("restored-term"),
+  /** In {@code raft/}. */
+  ADDRESSES("addresses"),
+
   /** Beside data that was set aside. */
   CAUSE("CAUSE"),
   /** At a relay. */

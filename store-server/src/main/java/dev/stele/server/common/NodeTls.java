@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.common;
 
+import dev.stele.server.port.Membership;
 import dev.stele.tls.EtcdTls;
 import dev.stele.tls.ServerTls;
 import dev.stele.tls.TlsContext;
@@ -24,6 +25,7 @@ public final class NodeTls {
   private final AtomicInteger changes = new AtomicInteger();
   private volatile boolean alwaysCallsWithTls;
   private volatile boolean ignoresCommonNames;
+  private volatile Optional<MemberHosts> hosts = Optional.empty();
 
   /** Which connections are encrypted. */
   public enum Mode {
@@ -65,6 +67,16 @@ public final class NodeTls {
    */
   public void alwaysCallWithTls() {
     alwaysCallsWithTls = true;
+  }
+
+  /** Sets the hosts by which the context identifies nodes. */
+  public void useHosts(MemberHosts known) {
+    hosts = Optional.of(known);
+  }
+
+  /** Accepts the certificates of the hosts to which {@code members} have moved. */
+  public void follow(Membership.Nodes members) {
+    hosts.ifPresent(known -> known.follow(members));
   }
 
   /** Lets a certificate without a URI admit a client, but not name it. */

@@ -248,10 +248,9 @@ public final class CheckpointDownloader implements AutoCloseable {
    */
   private List<NodeAddress> sources() {
     InstallRequest requested = need();
-    List<NodeAddress> nodes = new ArrayList<>(setup.roster().nodes());
-    requested.nodes().stream()
-        .filter(node -> nodes.stream().noneMatch(known -> known.id().equals(node.id())))
-        .forEach(nodes::add);
+    // This node may have missed a move, so it also tries the addresses that the leader uses.
+    List<NodeAddress> nodes = new ArrayList<>(requested.nodes());
+    setup.roster().nodes().stream().filter(node -> !nodes.contains(node)).forEach(nodes::add);
     nodes.removeIf(node -> node.id().equals(selfId));
     nodes.sort(
         Comparator.comparing((NodeAddress node) -> !Optional.of(node.id()).equals(last))
@@ -284,13 +283,14 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   private void failed(RemoteCheckpoint node, String what, Exception why) {
-    status = Optional.of("%s from %s: %s".formatted(what, node.source().id(), why.getMessage()));
+    String source = node.source().id() + " at " + node.source().api();
+    status = Optional.of("%s from %s: %s".formatted(what, source, why.getMessage()));
     if (!isClosing()) {
       LOG.atWarn()
           .addKeyValue("node", selfId)
           .addKeyValue("from", node.source().id())
           .addKeyValue("why", why.getMessage())
-          .log("{} from {}: {}", what, node.source().id(), why.getMessage());
+          .log("{} from {}: {}", what, source, why.getMessage());
     }
   }
 

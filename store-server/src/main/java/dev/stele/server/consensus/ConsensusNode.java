@@ -148,7 +148,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.membership =
         new MembershipManager(
             settings, identity, host.lifecycle(), raft, channels, confirmer, host.alarms(), ticker);
-    this.place = new OwnPlace(identity, host.lifecycle(), raft, channels, ticker);
+    this.place = new OwnPlace(identity, host.lifecycle(), raft, membership, channels, ticker);
     this.downloader = downloader(identity, settings.tls(), groupId, host.copies(), ticker, meters);
     this.health = new HealthMonitor(settings.selfId(), raft, this::copying, host.alarms(), faults);
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);

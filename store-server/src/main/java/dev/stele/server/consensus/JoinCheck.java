@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
+import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Membership.Refused;
@@ -29,6 +31,9 @@ import java.util.function.Supplier;
 final class JoinCheck {
   /** A new connection with TLS takes five round trips. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(3);
+
+  /** Leaves time for a change within the 5 s of {@code etcdctl}. */
+  private static final Duration MEMBER_WAIT = Duration.ofSeconds(1);
 
   private final String cluster;
   private final PeerIdentity identity;
@@ -58,10 +63,8 @@ final class JoinCheck {
    */
   record Verdict(Optional<Refused> objection, String incarnation) {}
 
-  /**
-   * @param replaces whether the configuration has an earlier incarnation of {@code node}
-   */
-  Verdict check(NodeAddress node, boolean replaces) {
+  Verdict check(NodeAddress node, Situation now) {
+    boolean wasRemoved = now.wasRemoved(node.id());
     BelongingResponse answer;
     try {
       Optional<Refused> stranger = introduced(node);
@@ -69,11 +72,26 @@ final class JoinCheck {
         return new Verdict(stranger, "");
       }
       answer =
-          channels.belonging(node, cluster, replaces, ticker.nanos() + MAX_WAIT.toNanos()).join();
+          channels
+              .belonging(
+                  node,
+                  cluster,
+                  now.members().lists(node.id()),
+                  wasRemoved,
+                  ticker.nanos() + MAX_WAIT.toNanos())
+              .join();
     } catch (CompletionException e) {
       return new Verdict(Optional.of(unreached(node, Status.fromThrowable(e))), "");
     }
-    return new Verdict(objection(node, answer), answer.getIncarnation());
+    Optional<Refused> objection = objection(node, answer);
+    if (objection.isEmpty() && wasRemoved && answer.getIncarnation().isEmpty()) {
+      objection =
+          refuse(
+              "api",
+              node.id()
+                  + " was removed before, and has not restarted as a new incarnation yet. Check that it runs this release, and retry");
+    }
+    return new Verdict(objection, answer.getIncarnation());
   }
 
   private Optional<Refused> objection(NodeAddress node, BelongingResponse answer) {
@@ -89,6 +107,20 @@ final class JoinCheck {
               .formatted(node.id(), answer.getClusterId()));
     }
     return answer.getJoins() ? raftListens(node) : notWaiting(node);
+  }
+
+  /** Whether a member responds at its API address, even with an error. */
+  boolean responds(NodeAddress node) {
+    return channels
+        .<BelongingResponse>call(
+            node.id(),
+            ticker.nanos() + MEMBER_WAIT.toNanos(),
+            (peer, observer) -> peer.belonging(BelongingRequest.getDefaultInstance(), observer))
+        .handle(
+            (answer, failure) ->
+                failure == null
+                    || Status.fromThrowable(failure).getCode() == Status.Code.INVALID_ARGUMENT)
+        .join();
   }
 
   /** What {@code node} says about its own state, if it answers. */
@@ -171,7 +203,7 @@ final class JoinCheck {
         Reason.INVALID_FIELD, "api", "%s at %s %s".formatted(node.id(), node.api(), why));
   }
 
-  private static Optional<Refused> raftListens(NodeAddress node) {
+  static Optional<Refused> raftListens(NodeAddress node) {
     int colon = node.raft().lastIndexOf(':');
     String host = node.raft().substring(0, colon).replaceAll("[\\[\\]]", "");
     int port = Integer.parseInt(node.raft().substring(colon + 1));

@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -22,6 +23,7 @@ final class LeaderView {
   private final String self;
   private final ClusterConfiguration cluster;
   private final Leadership leadership;
+  private final IntSupplier featureLevel;
 
   /** A node that is silent for twice as long is considered dead. */
   private final Duration electionTimeout;
@@ -35,6 +37,7 @@ final class LeaderView {
     this.self = settings.selfId();
     this.cluster = raft.cluster();
     this.leadership = raft.leadership();
+    this.featureLevel = () -> raft.meta().featureLevel();
     this.electionTimeout = settings.electionTimeoutMax();
   }
 
@@ -63,7 +66,14 @@ final class LeaderView {
                     .node(raftId)
                     .ifPresent(id -> behind.put(id, Math.max(0, standing.commitIndex() - commit))));
     return new Situation(
-        self, cluster.members(), alive, behind, gone(), cluster.raftIds(), cluster.intents());
+        self,
+        cluster.members(),
+        alive,
+        behind,
+        gone(),
+        cluster.raftIds(),
+        cluster.intents(),
+        featureLevel.getAsInt());
   }
 
   /** Call this periodically, so that it sees each configuration. */

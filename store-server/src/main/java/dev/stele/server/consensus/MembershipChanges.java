@@ -12,6 +12,7 @@ import dev.stele.server.lifecycle.MembershipPlan;
 import dev.stele.server.lifecycle.MembershipPlan.Configure;
 import dev.stele.server.lifecycle.MembershipPlan.Finished;
 import dev.stele.server.lifecycle.MembershipPlan.HandOver;
+import dev.stele.server.lifecycle.MembershipPlan.Readdress;
 import dev.stele.server.lifecycle.MembershipPlan.Refuse;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.MembershipPlan.Step;
@@ -19,6 +20,7 @@ import dev.stele.server.lifecycle.MembershipPlan.Wait;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership.Change;
 import dev.stele.server.port.Membership.Done;
+import dev.stele.server.port.Membership.Move;
 import dev.stele.server.port.Membership.Outcome;
 import dev.stele.server.port.Membership.Refused;
 import dev.stele.server.port.Membership.Remove;
@@ -244,7 +246,57 @@ final class MembershipChanges {
     if (step instanceof HandOver handOver) {
       return handOver(waiter, handOver);
     }
-    return configure(waiter, now, (Configure) step);
+    return step instanceof Readdress move
+        ? move(waiter, now, move.node())
+        : configure(waiter, now, (Configure) step);
+  }
+
+  private Optional<Outcome> move(Waiter waiter, Situation now, NodeAddress node)
+      throws InterruptedException {
+    if (!now.hasQuorum()) {
+      return later(waiter, "the leader has no quorum", 0);
+    }
+    // Followers could not forward to this node until it restarts. But a successor could not reach
+    // a member that awaits its own restart, to which this node still has a connection.
+    if (node.id().equals(self) && now.members().voters().size() > 1 && allRespond(now)) {
+      resignation.handOver();
+      if (!view.leads()) {
+        return Optional.of(new Refused(Reason.NOT_LEADER, "", "this node is not the leader"));
+      }
+    }
+    readdress(node, true);
+    return later(waiter, "a membership change is in progress", 0);
+  }
+
+  private boolean allRespond(Situation now) {
+    return cluster.nodes().stream()
+        .filter(node -> !node.id().equals(self) && now.alive().contains(node.id()))
+        .allMatch(joinCheck::responds);
+  }
+
+  /** Does nothing while another configuration is being written. For the membership thread. */
+  void readdress(NodeAddress node, boolean supersedes) {
+    if (configuring.isDone() && !cluster.isChanging()) {
+      LOG.atInfo()
+          .addKeyValue("node", self)
+          .log("changing the addresses of {} to {} and {}", node.id(), node.api(), node.raft());
+      await(new Move(node), cluster.readdress(node, supersedes));
+    }
+  }
+
+  private void await(Change change, CompletableFuture<RaftClientReply> written) {
+    configuring = written;
+    CompletableFuture<RaftClientReply> unused =
+        written.whenComplete(
+            (reply, thrown) -> {
+              if (thrown != null || !reply.isSuccess()) {
+                LOG.atWarn()
+                    .addKeyValue("node", self)
+                    .addKeyValue("change", change)
+                    .setCause(thrown != null ? thrown : reply.getException())
+                    .log("membership change {} failed", change);
+              }
+            });
   }
 
   private Optional<Outcome> awaitAddition(Waiter waiter, Join adding, Situation now) {
@@ -262,7 +314,7 @@ final class MembershipChanges {
   /** The learner that {@code change} waits for, or is about to promote. */
   private static Optional<NodeAddress> promoted(Change change, Step step, Situation now) {
     boolean adds = step instanceof Configure configure && configure.newcomer().isPresent();
-    return change instanceof Remove || step instanceof Refuse || adds
+    return change instanceof Remove || change instanceof Move || step instanceof Refuse || adds
         ? Optional.empty()
         : now.members().learners().stream().filter(node -> node.id().equals(change.id())).findAny();
   }
@@ -325,7 +377,7 @@ final class MembershipChanges {
     if (step.newcomer().isPresent()) {
       NodeAddress node = step.newcomer().get();
       long beganNanos = ticker.nanos();
-      JoinCheck.Verdict verdict = joinCheck.check(node, now.members().lists(node.id()));
+      JoinCheck.Verdict verdict = joinCheck.check(node, now);
       if (verdict.objection().isPresent()) {
         return refusedAfterGrace(waiter, verdict.objection().get(), ticker.nanos() - beganNanos);
       }
@@ -349,20 +401,7 @@ final class MembershipChanges {
         .addKeyValue("learners", step.learners())
         .log(
             "changing the membership to voters {} and learners {}", step.voters(), step.learners());
-    configuring =
-        cluster.configure(
-            now.members(), step.voters(), step.learners(), step.removed(now), arrival);
-    CompletableFuture<RaftClientReply> unused =
-        configuring.whenComplete(
-            (reply, thrown) -> {
-              if (thrown != null || !reply.isSuccess()) {
-                LOG.atWarn()
-                    .addKeyValue("node", self)
-                    .addKeyValue("change", waiter.change)
-                    .setCause(thrown != null ? thrown : reply.getException())
-                    .log("membership change {} failed", waiter.change);
-              }
-            });
+    await(waiter.change, cluster.configure(now, step, arrival));
     arrival.ifPresent(
         it -> joins.follow(waiter.change, step.newcomer().orElseThrow(), it.raftId(), false));
     return later(waiter, "a membership change is in progress", 0);

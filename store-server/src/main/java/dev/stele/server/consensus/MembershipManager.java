@@ -11,6 +11,7 @@ import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Membership;
+import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
@@ -33,6 +34,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final LeaderView view;
   private final MembershipChanges changes;
   private final Repairer repairer;
+  private final MoveRecorder moves;
   private final ScheduledExecutorService thread;
   private final AtomicBoolean leaving = new AtomicBoolean();
 
@@ -59,6 +61,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
             settings, identity, lifecycle, raft, view, channels, confirmer, alarms, thread, ticker);
     this.changes = new MembershipChanges(parts);
     this.repairer = new Repairer(parts, changes);
+    this.moves = new MoveRecorder(parts, changes);
   }
 
   /** Call this once Ratis has started. */
@@ -89,6 +92,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
   @Override
   public Optional<Repairs> repairs() {
     return Optional.of(repairer);
+  }
+
+  @Override
+  public Optional<Moves> moves() {
+    return Optional.of(moves);
   }
 
   @Override

@@ -1,25 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
+import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Event.Contact;
 import dev.stele.server.lifecycle.Lifecycle;
+import dev.stele.server.lifecycle.MoveRules;
+import dev.stele.server.lifecycle.MoveRules.Instance;
 import dev.stele.server.port.Leadership;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Tells the lifecycle what Raft and the peers know about this node's membership. Any thread. */
 public final class OwnPlace {
+  private static final Logger LOG = LoggerFactory.getLogger(OwnPlace.class);
+
   /** After this long without contact with a leader, a node asks whether it was removed. */
   private static final Duration SILENCE = Duration.ofSeconds(3);
 
@@ -37,7 +50,13 @@ public final class OwnPlace {
   private final RatisNode raft;
   private final ConfirmationChannels channels;
   private final Ticker ticker;
-  private final Set<String> asked = ConcurrentHashMap.newKeySet();
+  private final Moves moves;
+  private final Map<NodeAddress, CompletableFuture<Optional<BelongingResponse>>> asked =
+      new ConcurrentHashMap<>();
+
+  /** The newest configuration from a peer. It may have members and moves that this node missed. */
+  private final AtomicReference<BelongingResponse> heard =
+      new AtomicReference<>(BelongingResponse.getDefaultInstance());
 
   private @Nullable Long stoppedNanos;
 
@@ -45,19 +64,37 @@ public final class OwnPlace {
       PeerIdentity identity,
       Lifecycle lifecycle,
       RatisNode raft,
+      Membership membership,
       ConfirmationChannels channels,
       Ticker ticker) {
     this.identity = identity;
     this.lifecycle = lifecycle;
     this.raft = raft;
+    this.moves = membership.moves().orElseThrow();
     this.channels = channels;
     this.ticker = ticker;
   }
 
   /** Never blocks. */
   public Event.Observed observe(Optional<String> logDamage, long elapsedMillis) {
+    Contact contact = contact();
+    if (contact == Contact.FOLLOWS || contact == Contact.LEADS) {
+      raft.arrived();
+    }
     return new Event.Observed(
-        raft.cluster().seat(), contact(), raft.meta().awaitsEpoch(), logDamage, elapsedMillis);
+        raft.cluster().seat(),
+        contact,
+        raft.meta().awaitsEpoch(),
+        announces(),
+        logDamage,
+        elapsedMillis);
+  }
+
+  /** A store that has not been flushed shows no level, until a leader reaches the node. */
+  private boolean announces() {
+    return raft.cluster().hasMoved()
+        && (raft.meta().featureLevel() >= FeatureLevels.MEMBER_UPDATES
+            || contact() == Contact.LOST);
   }
 
   private Contact contact() {
@@ -73,35 +110,137 @@ public final class OwnPlace {
         : Contact.NONE;
   }
 
-  /** Reports each peer's committed configuration. Never blocks. */
+  /** Reports each peer's committed configuration, and announces a move. Never blocks. */
   public void askPeers() {
-    long ownIndex = raft.cluster().members().index();
-    String clusterId = raft.clusterId();
-    long deadlineNanos = ticker.nanos() + ASK_TIMEOUT.toNanos();
-    for (NodeAddress node : raft.cluster().nodes()) {
-      if (node.id().equals(identity.memberId()) || !asked.add(node.id())) {
-        continue;
-      }
-      CompletableFuture<BelongingResponse> unused =
-          channels
-              .configuration(node, clusterId, lifecycle.awaitsFounder(node.id()), deadlineNanos)
-              .whenComplete(
-                  (answer, failure) -> {
-                    asked.remove(node.id());
-                    if (failure == null && isSameHistory(clusterId, answer)) {
-                      lifecycle.report(
-                          new Event.Listed(
-                              identity.raftId(),
-                              ownIndex,
-                              answer.getConfigurationIndex(),
-                              answer.getNodesList(),
-                              answer.getRaftIdsList()));
-                    }
-                  });
+    if (contact() == Contact.LEADS && announces()) {
+      moves.announced(moves.configured(), isEdited());
+      return;
+    }
+    asked.values().removeIf(CompletableFuture::isDone);
+    List<CompletableFuture<Optional<BelongingResponse>>> round =
+        targets().map(node -> asked.computeIfAbsent(node, this::ask)).toList();
+    CompletableFuture<Void> unused =
+        CompletableFuture.allOf(round.toArray(CompletableFuture[]::new))
+            .thenRun(
+                () ->
+                    arriveIfLeaderless(round.stream().flatMap(it -> it.join().stream()).toList()));
+  }
+
+  /** While its peers have a leader, a node that has moved waits until that one calls it. */
+  private void arriveIfLeaderless(List<BelongingResponse> answers) {
+    if (!answers.isEmpty() && answers.stream().noneMatch(BelongingResponse::getHasLeader)) {
+      raft.arrived();
     }
   }
 
-  boolean isSameHistory(String clusterId, BelongingResponse answer) {
+  /** The peers, and any other address that the cluster has for this node. */
+  private Stream<NodeAddress> targets() {
+    return Stream.of(
+            raft.cluster().nodes().stream(),
+            raft.cluster().logged(identity.memberId()).stream()
+                .filter(own -> raft.cluster().nodes().size() > 1),
+            heardNodes())
+        .flatMap(nodes -> nodes)
+        .filter(node -> !node.equals(moves.configured()) && !node.api().isEmpty())
+        .distinct();
+  }
+
+  private Stream<NodeAddress> heardNodes() {
+    return Stream.of(heard.get())
+        .filter(it -> it.getConfigurationIndex() >= raft.cluster().members().index())
+        .flatMap(it -> it.getAddressesList().stream())
+        .map(MoveRecorder::decode);
+  }
+
+  private boolean isEdited() {
+    return raft.cluster().addresses().isEdited(identity.memberId());
+  }
+
+  private CompletableFuture<Optional<BelongingResponse>> ask(NodeAddress node) {
+    long ownIndex = raft.cluster().members().index();
+    BelongingRequest.Builder request =
+        BelongingRequest.newBuilder()
+            .setClusterId(raft.clusterId())
+            .setRaftId(identity.raftId())
+            .setAwaitsFounder(lifecycle.awaitsFounder(node.id()));
+    if (announces()) {
+      request
+          .setEdited(isEdited())
+          .getMovedToBuilder()
+          .setApi(moves.configured().api())
+          .setRaft(moves.configured().raft());
+    }
+    return channels
+        .configuration(node, request, ticker.nanos() + ASK_TIMEOUT.toNanos())
+        .handle(
+            (answer, failure) -> {
+              if (failure == null && isSameHistory(raft, answer)) {
+                if (node.id().equals(identity.memberId())) {
+                  twinAnswered(node, ownIndex, answer);
+                } else {
+                  peerAnswered(ownIndex, answer);
+                }
+              }
+              return Optional.ofNullable(answer);
+            });
+  }
+
+  private void peerAnswered(long ownIndex, BelongingResponse answer) {
+    lifecycle.report(
+        new Event.Listed(
+            identity.raftId(),
+            ownIndex,
+            answer.getConfigurationIndex(),
+            answer.getNodesList(),
+            answer.getRaftIdsList()));
+    BelongingResponse before =
+        heard.getAndUpdate(
+            known ->
+                answer.getConfigurationIndex() > known.getConfigurationIndex() ? answer : known);
+    Optional<NodeAddress> elsewhere =
+        heardNodes()
+            .filter(
+                node -> node.id().equals(identity.memberId()) && !node.equals(moves.configured()))
+            .findAny();
+    if (elsewhere.isPresent() && answer.getConfigurationIndex() > before.getConfigurationIndex()) {
+      LOG.atInfo()
+          .addKeyValue("node", identity.memberId())
+          .log(
+              "the cluster calls this node at {}, and its own settings have {}",
+              elsewhere.get().raft(),
+              moves.configured().raft());
+    }
+    if (answer.hasCallerCommit() && (elsewhere.isPresent() || raft.isArriving())) {
+      MoveRules.behind(own(), answer.getCallerCommit())
+          .map(Event.DamageFound::new)
+          .ifPresent(lifecycle::report);
+    }
+  }
+
+  private void twinAnswered(NodeAddress node, long ownIndex, BelongingResponse answer) {
+    Instance other = MoveRecorder.instance(answer);
+    if (!answer.hasAddress()) {
+      // Up to release 1.0.0, only the configuration shows how recent the log is.
+      other =
+          new Instance(
+              other.raftId(),
+              node,
+              answer.getConfigurationIndex() >= ownIndex ? moves.lastIndex() : -1);
+    }
+    if (!answer.getAvoidsRaft()) {
+      MoveRules.beside(own(), raft.isArriving(), other)
+          .map(Event.DamageFound::new)
+          .ifPresent(lifecycle::report);
+    }
+  }
+
+  /** Sampled after the peer's answer, so that it includes all that this process has stored. */
+  private Instance own() {
+    return new Instance(identity.raftId(), moves.configured(), moves.lastIndex());
+  }
+
+  static boolean isSameHistory(RatisNode raft, BelongingResponse answer) {
+    String clusterId = raft.clusterId();
     // A node of an earlier release that stopped before its first flush knows only its group.
     return (clusterId.isEmpty() || clusterId.equals(answer.getClusterId()))
         && !(answer.hasEpoch() && raft.hasOtherEpoch(answer.getEpoch()));

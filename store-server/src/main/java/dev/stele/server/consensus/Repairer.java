@@ -17,10 +17,12 @@ import dev.stele.server.port.Membership.Repair;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
 import dev.stele.server.port.Ticker;
+import io.grpc.Status;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -56,6 +58,8 @@ final class Repairer implements Membership.Repairs {
   /** How long a node has to act on a consent. Meanwhile no other node gets one. */
   private static final Duration CONSENT_TIME = Duration.ofSeconds(15);
 
+  private static final Duration YIELD_EVERY = Duration.ofSeconds(15);
+
   private record Pause(Repair repair, Duration length, long untilNanos) {}
 
   private record Consent(String node, long untilNanos) {}
@@ -67,6 +71,7 @@ final class Repairer implements Membership.Repairs {
   // These belong to the thread.
   private final Set<String> asked = new HashSet<>();
   private final Map<String, Pause> pauses = new HashMap<>();
+  private long nextYieldNanos;
   private @Nullable Repair running;
 
   private @Nullable Consent consent;
@@ -75,6 +80,7 @@ final class Repairer implements Membership.Repairs {
     this.changes = changes;
     this.setup = setup;
     this.ticker = setup.ticker();
+    this.nextYieldNanos = ticker.nanos();
   }
 
   void start() {
@@ -133,12 +139,44 @@ final class Repairer implements Membership.Repairs {
                 (answer, failure) -> {
                   asked.remove(node.id());
                   if (failure == null
+                      ? answer.getDeniesCaller()
+                      : Status.fromThrowable(failure).getCode() == Status.Code.UNAUTHENTICATED) {
+                    yieldTo(node.id());
+                  }
+                  if (failure == null
                       && answer.getAwaitsRepair()
                       && obstacle(answer.getFollowsSetAside()).isEmpty()) {
                     request(new Repair(node.id(), answer.getIncarnation()));
                   }
                 },
                 setup.thread());
+  }
+
+  /**
+   * A member that missed this node's return or move refuses its certificate, and can learn better
+   * only from another leader. Leadership passes only to a voter that has had its place for longer,
+   * so this ends.
+   */
+  private void yieldTo(String refuser) {
+    Situation now = setup.view().situation();
+    ClusterConfiguration cluster = setup.raft().cluster();
+    if (!setup.view().leads() || ticker.nanos() - nextYieldNanos < 0) {
+      return;
+    }
+    nextYieldNanos = ticker.nanos() + YIELD_EVERY.toNanos();
+    now.members().voters().stream()
+        .map(NodeAddress::id)
+        .filter(id -> now.alive().contains(id) && cluster.movedAt(id) < cluster.movedAt(now.self()))
+        .min(Comparator.comparingLong(cluster::movedAt))
+        .ifPresent(
+            id -> {
+              LOG.atWarn()
+                  .addKeyValue("node", now.self())
+                  .log("transferring leadership to {}, because {} refuses this node", id, refuser);
+              CompletableFuture<Outcome> unused =
+                  changes.change(
+                      new Membership.Transfer(id), ticker.nanos() + ASK_TIMEOUT.toNanos());
+            });
   }
 
   private Optional<String> obstacle(boolean chosen) {

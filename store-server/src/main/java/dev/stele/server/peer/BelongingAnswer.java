@@ -3,6 +3,7 @@ package dev.stele.server.peer;
 
 import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.BelongingResponse;
+import dev.stele.proto.peer.v1.PeerAddress;
 import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.Event;
@@ -10,7 +11,10 @@ import dev.stele.server.lifecycle.Founding;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.lifecycle.State;
 import dev.stele.server.port.Membership;
+import dev.stele.server.port.Moves;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.RefusedException;
@@ -20,6 +24,8 @@ import java.util.concurrent.CompletableFuture;
 
 /** Serves one {@code Peer.Belonging} call. */
 final class BelongingAnswer {
+  private static final long LEADER_SILENCE_MILLIS = 2_000;
+
   private final ServerContext context;
   private final Call call;
   private final Membership membership;
@@ -36,11 +42,14 @@ final class BelongingAnswer {
   CompletableFuture<CallResult<BelongingResponse>> to(BelongingRequest request) {
     Optional<Membership.Repairs> repairs = membership.repairs();
     describe();
+    membership.moves().ifPresent(moves -> locate(moves, request));
     if (request.hasRejoin() && repairs.isPresent()) {
       return answer(request, repairs.get())
           .thenApply(complete -> new CallResult.Given<>(complete.build()));
     }
-    if (request.getCluster().isEmpty()) {
+    String caller = call.source().peer().orElseThrow();
+    // A node that has moved calls its own old address.
+    if (request.getCluster().isEmpty() && !caller.equals(context.selfId())) {
       // Before the group is checked, because a restored cluster has another one.
       called(request, request.getClusterId(), Optional.empty());
     }
@@ -50,9 +59,36 @@ final class BelongingAnswer {
     }
     PeerService.checkGroup(context, request.getGroupId());
     if (!request.getCluster().isEmpty() && !request.getReplaces()) {
-      lifecycle.report(new Event.Invited());
+      lifecycle.report(request.getWasRemoved() ? new Event.InvitedBack() : new Event.Invited());
+    }
+    if (request.hasMovedTo() && !response.getDeniesCaller()) {
+      NodeAddress node =
+          new NodeAddress(caller, request.getMovedTo().getApi(), request.getMovedTo().getRaft());
+      membership.moves().ifPresent(moves -> moves.announced(node, request.getEdited()));
     }
     return CallResult.now(response.build());
+  }
+
+  private void locate(Moves moves, BelongingRequest request) {
+    response
+        .setAddress(encode(moves.configured()))
+        .setLastIndex(moves.lastIndex())
+        .setCallerCommit(moves.committedBy(request.getRaftId()))
+        .setHasLeader(
+            context.leadership().standing().leader().isPresent()
+                && context.leadership().standing().contactAgeMillis() < LEADER_SILENCE_MILLIS)
+        .setAvoidsRaft(!lifecycle.state().usesRaft());
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      response.setDeniesCaller(snapshot.permissions().isDenied(call.caller().principal()));
+    }
+  }
+
+  private static PeerAddress encode(NodeAddress node) {
+    return PeerAddress.newBuilder()
+        .setId(node.id())
+        .setApi(node.api())
+        .setRaft(node.raft())
+        .build();
   }
 
   private void called(BelongingRequest request, String clusterId, Optional<String> obstacle) {
@@ -104,7 +140,7 @@ final class BelongingAnswer {
         && members.index() >= 0
         && !(lifecycle.state() instanceof State.Quarantined)) {
       response.setConfigurationIndex(members.index());
-      context.nodes().forEach(node -> response.addNodes(node.id()));
+      context.nodes().forEach(node -> response.addNodes(node.id()).addAddresses(encode(node)));
       membership.repairs().ifPresent(repairs -> response.addAllRaftIds(repairs.raftIds()));
     }
   }

@@ -27,6 +27,8 @@ public final class AdminLog {
   public static void changed(Principal caller, Membership.Change change) {
     if (change instanceof Membership.Add add) {
       log(caller, "add node " + add.id() + " at " + add.node().api());
+    } else if (change instanceof Membership.Move move) {
+      log(caller, "move node " + move.id() + " to " + move.node().api());
     } else if (change instanceof Membership.Promote) {
       log(caller, "promote node " + change.id());
     } else if (change instanceof Membership.Remove) {

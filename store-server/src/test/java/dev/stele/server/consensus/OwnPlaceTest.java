@@ -50,7 +50,7 @@ final class OwnPlaceTest {
   private static boolean trusts(TestNode node, long epoch) {
     BelongingResponse answer =
         BelongingResponse.newBuilder().setClusterId(CLUSTER).setEpoch(epoch).build();
-    return node.consensus.place().isSameHistory(CLUSTER, answer);
+    return OwnPlace.isSameHistory(node.consensus.raft(), answer);
   }
 
   private static void restore(TestNode node) throws IOException {

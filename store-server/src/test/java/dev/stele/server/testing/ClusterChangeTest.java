@@ -67,8 +67,8 @@ final class ClusterChangeTest {
   }
 
   @Test
-  void aRemovedIdIsRefusedAfterEveryNodeHasRestarted() throws InterruptedException {
-    try (LocalCluster cluster = LocalCluster.start(1)) {
+  void belowLevel8ARemovedIdIsRefusedAfterEveryNodeHasRestarted() throws InterruptedException {
+    try (LocalCluster cluster = LocalCluster.start(1, Map.of("node.max-feature-level", "7"))) {
       int second = cluster.add(MAX_WAIT);
       NodeAddress removed = cluster.address(second);
       cluster.remove(second, MAX_WAIT);

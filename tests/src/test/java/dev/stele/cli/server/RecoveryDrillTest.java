@@ -21,6 +21,7 @@ import dev.stele.client.kind.KindPolicy;
 import dev.stele.server.boot.DataRestore;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.lifecycle.StateDiagram;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotReader;
@@ -61,7 +62,9 @@ final class RecoveryDrillTest {
     ROLLED_BACK,
     SWAPPED,
     FOREIGN_DIRECTORY,
-    RESTORED_TWICE
+    RESTORED_TWICE,
+    MOVED,
+    RETURNED
   }
 
   @TempDir Path folder;
@@ -163,6 +166,8 @@ final class RecoveryDrillTest {
       case TWO_WIPED -> twoWiped(a, b, c);
       case TWO_LOST -> twoLost(a, b, c);
       case ROLLED_BACK -> rolledBack(a, b, c);
+      case MOVED -> moved(a);
+      case RETURNED -> returned(a, b);
       case SWAPPED -> swapped(a, b);
       case FOREIGN_DIRECTORY -> foreignDirectory();
       case RESTORED_TWICE -> restoredTwice(a, b, c);
@@ -250,6 +255,49 @@ final class RecoveryDrillTest {
     restore(recover(ahead, held), 0, 1, 2);
     cluster.mend();
     clients.resume();
+  }
+
+  /** Only the node's own settings change. It then moves back, for the other accidents. */
+  private void moved(int node) throws InterruptedException {
+    cluster.kill(node);
+    cluster.restart(
+        node, old -> MovedConfigs.listing(old, List.of(MovedConfigs.elsewhere(node))).build());
+    cluster.mend();
+    clients.awaitWrites();
+    cluster.kill(node);
+  }
+
+  /** A node is removed while it is down, and added again. Then its old disk comes back. */
+  private void returned(int node, int other) throws Exception {
+    cluster.kill(node);
+    cluster.remove(node, LocalCluster.START_TIMEOUT);
+    Path old = Files.move(data(node), next());
+    cluster.restart(node);
+    NodeAddress at = cluster.address(node);
+    await()
+        .atMost(LocalCluster.START_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(
+                        stele(
+                            "cluster",
+                            "add",
+                            at.id(),
+                            "--api",
+                            at.api(),
+                            "--raft",
+                            at.raft(),
+                            "--endpoints",
+                            cluster.endpoints().get(other)))
+                    .endsWith("exit code 0"));
+    cluster.mend();
+    cluster.kill(node);
+    swap(data(node), old);
+    // Without cluster.rejoin: damaged, with which it would replace the new incarnation.
+    cluster.restart(node, own -> MovedConfigs.listing(own, own.cluster().nodes()).build());
+    awaitUnready(node, "this data is obsolete");
+    cluster.kill(node);
+    swap(data(node), old);
   }
 
   private void swapped(int a, int b) throws IOException {
@@ -425,7 +473,7 @@ final class RecoveryDrillTest {
     Files.move(held, other);
   }
 
-  private static Path copy(Path from, Path to) throws IOException {
+  static Path copy(Path from, Path to) throws IOException {
     try (Stream<Path> all = Files.walk(from)) {
       for (Path file : all.toList()) {
         Files.copy(file, to.resolve(from.relativize(file)));

@@ -45,6 +45,9 @@ public sealed interface Event {
   /** A leader that does not list this node is about to add it. */
   record Invited() implements Event {}
 
+  /** The same, for an id that the cluster has removed: only a new incarnation can be added. */
+  record InvitedBack() implements Event {}
+
   /**
    * This node is its first incarnation, but its cluster has committed a later one. Unlike a member,
    * a node without a configuration cannot ask for that.
@@ -78,6 +81,7 @@ public sealed interface Event {
    * A periodic sample of this node's Raft.
    *
    * @param awaitsEpoch whether the store was restored, and has had no leader since
+   * @param hasMoved whether the cluster has yet to record the addresses in its settings
    * @param logDamage describes an unreadable entry of the log
    * @param elapsedMillis since the previous sample
    */
@@ -85,6 +89,7 @@ public sealed interface Event {
       Seat seat,
       Contact contact,
       boolean awaitsEpoch,
+      boolean hasMoved,
       Optional<String> logDamage,
       long elapsedMillis)
       implements Event {}

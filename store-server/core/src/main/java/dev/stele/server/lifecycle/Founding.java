@@ -45,6 +45,9 @@ public record Founding(LifecycleSettings settings) {
     if (event instanceof Event.Invited && settings.join()) {
       return confirm(Belonging.NEWCOMER);
     }
+    if (event instanceof Event.InvitedBack && settings.join()) {
+      return rejoin();
+    }
     if (event instanceof Called call) {
       return called(state, call);
     }
@@ -154,6 +157,21 @@ public record Founding(LifecycleSettings settings) {
   static Transition confirm(Belonging belonging) {
     return to(
         new Confirming(belonging), new Effect.AdmitClients(), new Effect.Save(belonging, false));
+  }
+
+  /**
+   * Whether a restart without an operator could replace a node's cluster with an empty one. Every
+   * start saves a belonging, which stays undecided on an unmounted volume.
+   *
+   * @param mayFound false for a node that only joins, and for a relay
+   * @param saved what the directory records now
+   * @param hadWrites whether the node had any before it stopped
+   * @param keepsData whether it has set its data aside, and so rejoins
+   */
+  public static boolean risksEmptyCluster(
+      boolean mayFound, Optional<Belonging> saved, boolean hadWrites, boolean keepsData) {
+    boolean lost = saved.map(it -> it == Belonging.UNDECIDED && hadWrites).orElse(true);
+    return mayFound && lost && !keepsData;
   }
 
   /** A new incarnation is always safe: it inherits no vote and no acknowledgment. */

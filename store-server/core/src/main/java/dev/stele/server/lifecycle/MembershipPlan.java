@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lifecycle;
 
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Membership;
 import dev.stele.server.port.Membership.Add;
 import dev.stele.server.port.Membership.Change;
 import dev.stele.server.port.Membership.Members;
@@ -38,6 +40,11 @@ public final class MembershipPlan {
   /** A learner may become a voter once it is no further behind than this. */
   static final long CAUGHT_UP_ENTRIES = 1_000;
 
+  private static final String BELOW_LEVEL =
+      " below feature level "
+          + FeatureLevels.MEMBER_UPDATES
+          + ". Run `stele cluster level --raise`";
+
   private final Situation now;
   private final Members members;
 
@@ -63,10 +70,21 @@ public final class MembershipPlan {
       Map<String, Long> behind,
       Set<String> gone,
       Set<String> raftIds,
-      Map<String, Intent> intents) {
+      Map<String, Intent> intents,
+      int featureLevel) {
     public boolean hasQuorum() {
       List<NodeAddress> voters = members.voters();
       return 2 * voters.stream().filter(node -> alive.contains(node.id())).count() > voters.size();
+    }
+
+    /** Whether members can move, and removed ids return. */
+    public boolean allowsUpdates() {
+      return featureLevel >= FeatureLevels.MEMBER_UPDATES;
+    }
+
+    /** Such an id can be added only as a new incarnation, because its old disk may still exist. */
+    public boolean wasRemoved(String id) {
+      return gone.contains(id) && !members.lists(id);
     }
 
     public boolean isReturning(String id) {
@@ -106,10 +124,7 @@ public final class MembershipPlan {
   public record Configure(
       List<NodeAddress> voters, List<NodeAddress> learners, Optional<NodeAddress> newcomer)
       implements Step {
-    /**
-     * Ids that must not return: those of nodes that were removed before, and those that this step
-     * removes.
-     */
+    /** The ids that were removed before and have not returned, and those that this step removes. */
     public Set<String> removed(Situation before) {
       Set<String> removed = new HashSet<>(before.gone());
       Stream.of(before.members().voters(), before.members().learners())
@@ -123,6 +138,9 @@ public final class MembershipPlan {
       return removed;
     }
   }
+
+  /** Write the same configuration, with other addresses for {@code node}. */
+  public record Readdress(NodeAddress node) implements Step {}
 
   /** Transfer leadership first, to one of these nodes, listed in order of preference. */
   public record HandOver(List<String> successors) implements Step {}
@@ -151,6 +169,9 @@ public final class MembershipPlan {
     if (change instanceof Repair repair) {
       return plan.repair(repair);
     }
+    if (change instanceof Membership.Move move) {
+      return plan.move(move.node());
+    }
     return plan.transfer((Transfer) change);
   }
 
@@ -176,12 +197,14 @@ public final class MembershipPlan {
       }
       return add.learner() ? new Finished() : promote(node.id());
     }
-    if (now.gone().contains(node.id())) {
+    if (now.wasRemoved(node.id()) && !now.allowsUpdates()) {
       return refuse(
           Reason.ALREADY_EXISTS,
           "id",
           node.id()
-              + " was removed from this cluster, and ids cannot be reused. Give the node a new id");
+              + " was removed from this cluster, and ids cannot be reused"
+              + BELOW_LEVEL
+              + ", or give the node a new id");
     }
     return addressInUse(node)
         .orElseGet(
@@ -198,10 +221,24 @@ public final class MembershipPlan {
                         members.voters(), with(members.learners(), node), Optional.of(node)));
   }
 
+  private Step move(NodeAddress node) {
+    Optional<NodeAddress> known = find(node.id());
+    if (known.isEmpty()) {
+      return unknown(node.id());
+    }
+    if (known.get().equals(node)) {
+      return new Finished();
+    }
+    return now.allowsUpdates()
+        ? addressInUse(node).orElse(new Readdress(node))
+        : refuse(Reason.UNSAFE_CHANGE, "id", "a member's addresses cannot change" + BELOW_LEVEL);
+  }
+
   private Optional<Step> addressInUse(NodeAddress node) {
     for (NodeAddress other : all()) {
       for (String address : List.of(other.api(), other.raft())) {
-        if (address.equals(node.api()) || address.equals(node.raft())) {
+        if (!other.id().equals(node.id())
+            && (address.equals(node.api()) || address.equals(node.raft()))) {
           return Optional.of(
               refuse(
                   Reason.ALREADY_EXISTS,

@@ -170,6 +170,9 @@ public record NodeLifecycle(LifecycleSettings settings) {
     if (event instanceof Called call) {
       return called(state, call);
     }
+    if (event instanceof Event.InvitedBack && state instanceof Joining) {
+      return Founding.rejoin();
+    }
     if (event instanceof Event.Superseded superseded) {
       boolean isEmpty =
           state instanceof Joining || (state instanceof Syncing && !superseded.hasData());
@@ -232,7 +235,7 @@ public record NodeLifecycle(LifecycleSettings settings) {
       return seated;
     }
     List<Effect> effects = new ArrayList<>(seated.effects());
-    if (sample.contact() == Contact.LOST && next.usesRaft()) {
+    if ((sample.contact() == Contact.LOST || sample.hasMoved()) && next.usesRaft()) {
       effects.add(new Effect.AskPeers());
     }
     if (sample.contact() == Contact.LEADS && next instanceof Damaged) {
@@ -248,6 +251,12 @@ public record NodeLifecycle(LifecycleSettings settings) {
   /** Only a committed configuration makes a node ready: a later leader may undo any other. */
   private Transition seated(State state, Observed sample) {
     Seat seat = sample.seat();
+    if (state instanceof Rejoining it
+        && !it.added()
+        && (seat == Seat.REMOVED || seat == Seat.LEAVING)) {
+      // The log that it is receiving has the removal of an earlier incarnation.
+      return rejoined(it, sample, false);
+    }
     // A damaged node may be one that has not been added yet.
     boolean wasListed = !state.isNewcomer() && !(state instanceof Unfit);
     if (seat == Seat.REMOVED || (seat == Seat.ABSENT && wasListed)) {

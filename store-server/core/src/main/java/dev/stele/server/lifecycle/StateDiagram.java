@@ -31,11 +31,11 @@ public final class StateDiagram {
       Starting --> Removed: Loaded
       Starting --> SettingAside: Started
       Surveying --> Confirming: Surveyed, Invited
-      Surveying --> Starting: Surveyed, Called
+      Surveying --> Starting: Surveyed, Called, InvitedBack
       Confirming --> Joining: Saved
       Confirming --> Syncing: Saved
       Joining --> Syncing: Observed
-      Joining --> Starting: Superseded
+      Joining --> Starting: Superseded, InvitedBack
       Rejoining --> Confirming: Observed
       Syncing --> Serving: Observed
       Syncing --> Restored: Observed

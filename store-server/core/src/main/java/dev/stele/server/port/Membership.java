@@ -68,6 +68,11 @@ public interface Membership {
     return Optional.empty();
   }
 
+  /** Empty at a relay. */
+  default Optional<Moves> moves() {
+    return Optional.empty();
+  }
+
   /** Answers peers that have lost their data, or want to set it aside. No method blocks. */
   interface Repairs {
     /** Of this node. */
@@ -113,6 +118,14 @@ public interface Membership {
   record Promote(String id) implements Change {}
 
   record Remove(String id) implements Change {}
+
+  /** Gives a member other addresses, at which it need not run yet. */
+  record Move(NodeAddress node) implements Change {
+    @Override
+    public String id() {
+      return node.id();
+    }
+  }
 
   /** Gives a node's place and role to its new incarnation. Only the leader asks for it. */
   record Repair(String id, String incarnation) implements Change {}

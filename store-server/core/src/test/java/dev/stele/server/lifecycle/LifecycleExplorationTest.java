@@ -51,11 +51,11 @@ final class LifecycleExplorationTest {
     assertThat(results.get(1).limits()).doesNotContain(Limit.BLIND_FOUNDING, Limit.AMBIGUOUS_AGE);
     assertThat(results.stream().flatMap(it -> it.limits().stream())).contains(Limit.values());
     assertThat(documentedLimits()).containsExactly(Limit.values());
-    // NodeLifecycleTest has the relay.
+    // NodeLifecycleTest has the relay, and a removal in the middle of an addition.
     assertThat(
             Stream.concat(
                     results.stream().flatMap(it -> it.transitions().stream()),
-                    Stream.of("Starting --> Relaying: Loaded"))
+                    Stream.of("Starting --> Relaying: Loaded", "Joining --> Starting: InvitedBack"))
                 .map(transition -> StateDiagram.entryFor(transition).orElse(transition))
                 .distinct())
         .containsExactlyInAnyOrderElementsOf(StateDiagram.entries());

@@ -3,6 +3,7 @@ package dev.stele.server.lifecycle;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.MembershipPlan.Configure;
 import dev.stele.server.lifecycle.MembershipPlan.Finished;
@@ -29,6 +30,9 @@ import org.junit.jupiter.api.Test;
 
 /** The leader is n0 everywhere. */
 final class MembershipPlanTest {
+  /** {@link MoveRulesTest} has the next one. */
+  private static final int LEVEL = FeatureLevels.MEMBER_UPDATES - 1;
+
   private List<NodeAddress> voters = nodes(0, 1, 2);
   private List<NodeAddress> learners = List.of();
   private final Set<String> alive = new HashSet<>(Set.of("n0", "n1", "n2", "n3", "n4"));
@@ -152,7 +156,7 @@ final class MembershipPlanTest {
     Step step =
         MembershipPlan.next(
             new Add(node(3), true),
-            new Situation("n0", members, alive, behind, gone, Set.of(), intents));
+            new Situation("n0", members, alive, behind, gone, Set.of(), intents, LEVEL));
 
     assertThat(step).isInstanceOf(Refuse.class);
   }
@@ -167,7 +171,7 @@ final class MembershipPlanTest {
   private Step next(Change change) {
     Members members = new Members(7, true, voters, learners, List.of());
     return MembershipPlan.next(
-        change, new Situation("n0", members, alive, behind, gone, Set.of(), Map.of()));
+        change, new Situation("n0", members, alive, behind, gone, Set.of(), Map.of(), LEVEL));
   }
 
   private static List<NodeAddress> nodes(int... numbers) {

@@ -56,6 +56,12 @@ final class NodeLifecycleTest {
   }
 
   @Test
+  void aNodeThatWasRemovedWhileJoiningReturnsAsANewIncarnation() {
+    load(Belonging.NEWCOMER);
+    assertThat(on(new Event.InvitedBack())).startsWith(new Effect.Save(Belonging.NEWCOMER, true));
+  }
+
+  @Test
   void allFoundersFoundAtOnceAndAMajorityAfterTheGracePeriod() {
     load(Belonging.UNDECIDED);
     assertThat(survey(0, EMPTY, EMPTY)).isEqualTo(FOUNDS);
@@ -171,7 +177,7 @@ final class NodeLifecycleTest {
   }
 
   private static Event sample(Event.Contact contact) {
-    return new Event.Observed(Event.Seat.VOTER, contact, false, Optional.empty(), 0);
+    return new Event.Observed(Event.Seat.VOTER, contact, false, false, Optional.empty(), 0);
   }
 
   @Test

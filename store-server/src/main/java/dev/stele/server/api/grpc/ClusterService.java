@@ -351,23 +351,30 @@ public final class ClusterService {
 
   public CompletableFuture<CallResult<ChangeResponse>> addNode(Call call, AddNodeRequest request) {
     Membership.Change add = NodeParser.add(request);
-    Optional<String> denial = denial(add.id());
-    if (denial.isPresent()) {
-      return CallResult.now(
-          Failure.of(
-              Reason.UNSAFE_CHANGE,
-              "id",
-              denial.get() + ", so the other nodes would refuse it: give the new node another id"));
-    }
     return change(call, request.getHeader(), add);
   }
 
-  /** A restored cluster has forgotten which nodes were removed, but still denies their names. */
-  private Optional<String> denial(String id) {
-    Optional<CertificateName> name = context.tls().context().flatMap(tls -> tls.nameOfNode(id));
+  /**
+   * Checked at the leader, because a follower may not have applied {@code stele auth allow} yet.
+   */
+  private Optional<Membership.Outcome> denial(Membership.Change change) {
+    Optional<CertificateName> name =
+        context.tls().context().flatMap(tls -> tls.nameOfNode(change.id()));
+    if (!(change instanceof Membership.Add) || name.isEmpty()) {
+      return Optional.empty();
+    }
+    String uri = name.get().uri();
     try (StateStore.Snapshot snapshot = context.store().snapshot()) {
-      return name.flatMap(
-          own -> snapshot.permissions().denial(new Principal(own.uri(), Principal.Kind.NODE, "")));
+      return snapshot
+          .permissions()
+          .denial(new Principal(uri, Principal.Kind.NODE, ""))
+          .map(
+              why ->
+                  new Membership.Refused(
+                      Reason.UNSAFE_CHANGE,
+                      "id",
+                      "%s, so the other nodes would refuse it: run `stele auth allow %s`, or give the new node another id"
+                          .formatted(why, uri)));
     }
   }
 
@@ -401,9 +408,13 @@ public final class ClusterService {
         call,
         Repeat.IDEMPOTENT,
         () ->
-            context
-                .membership()
-                .change(change, call.deadlineNanos() - answerNanos(call))
+            denial(change)
+                .map(CompletableFuture::completedFuture)
+                .orElseGet(
+                    () ->
+                        context
+                            .membership()
+                            .change(change, call.deadlineNanos() - answerNanos(call)))
                 .thenCompose(outcome -> deny(change, outcome, call.deadlineNanos()))
                 .thenApply(
                     outcome -> {
@@ -415,8 +426,8 @@ public final class ClusterService {
   }
 
   /**
-   * Denies the name of a removed node, because its certificate is still valid. Ids are never
-   * reused, so no other node is affected.
+   * Denies the name of a removed node, because its certificate is still valid. An admin must allow
+   * it before the id can return.
    */
   private CompletableFuture<Membership.Outcome> deny(
       Membership.Change change, Membership.Outcome outcome, long deadlineNanos) {

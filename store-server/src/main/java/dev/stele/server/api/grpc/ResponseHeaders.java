@@ -5,6 +5,7 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.server.api.grpc.parse.SessionParser;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.diagnostics.Headers;
@@ -148,7 +149,11 @@ public final class ResponseHeaders implements Headers {
     Cached cached = last;
     if (cached == null || !cached.isCurrent(meta, standing, nodes)) {
       int hash =
-          cached == null || cached.nodes() != nodes ? hash(nodes) : cached.header().getNodesHash();
+          cached == null
+                  || cached.nodes() != nodes
+                  || cached.meta().featureLevel() != meta.featureLevel()
+              ? hash(nodes, meta)
+              : cached.header().getNodesHash();
       cached = new Cached(meta, standing, nodes, header(meta, standing, nodes, hash));
       last = cached;
     }
@@ -194,11 +199,12 @@ public final class ResponseHeaders implements Headers {
     return header.build();
   }
 
-  /** The ids are enough, because a new node always has a new id. */
-  private static int hash(List<NodeAddress> nodes) {
+  /** Below the level for moves, the hash must equal that of a peer with an older release. */
+  private static int hash(List<NodeAddress> nodes, StoreMeta meta) {
+    boolean moves = meta.featureLevel() >= FeatureLevels.MEMBER_UPDATES;
     CRC32 hash = new CRC32();
     nodes.stream()
-        .map(NodeAddress::id)
+        .map(node -> moves ? node.id() + "=" + node.api() : node.id())
         .sorted()
         .forEach(id -> hash.update((id + ",").getBytes(StandardCharsets.US_ASCII)));
     return (int) hash.getValue();

@@ -4,14 +4,15 @@ package dev.stele.server.consensus.ratis;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.TransportType;
 import dev.stele.server.lifecycle.Event.Seat;
+import dev.stele.server.lifecycle.MembershipPlan.Configure;
 import dev.stele.server.lifecycle.MembershipPlan.Intent;
+import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.port.Membership.Members;
 import dev.stele.server.port.Membership.Nodes;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -41,8 +43,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads and changes the cluster's nodes in the Raft configuration. Any thread.
  *
- * <p>An address in this node's own settings overrides the one in the configuration, so a cluster
- * can move to new addresses with a restart.
+ * <p>The addresses that it returns are those of {@link PeerAddresses}.
  *
  * <p>The configuration has {@link RaftIds}, and this class translates them to node ids. It leaves
  * out other incarnations of this node, which the log still names while this one catches up.
@@ -63,7 +64,7 @@ public final class ClusterConfiguration implements Nodes {
   private final RaftServer.Division division;
   private final ClientId client;
   private final LongSupplier callIds;
-  private final Map<String, NodeAddress> ownAddresses;
+  private final PeerAddresses addresses;
   private volatile @Nullable Known known;
 
   ClusterConfiguration(
@@ -71,13 +72,12 @@ public final class ClusterConfiguration implements Nodes {
       RaftServer.Division division,
       ClientId client,
       LongSupplier callIds,
-      ConsensusSettings settings) {
+      PeerAddresses addresses) {
     this.server = server;
     this.division = division;
     this.client = client;
     this.callIds = callIds;
-    this.ownAddresses =
-        settings.nodes().stream().collect(Collectors.toMap(NodeAddress::id, address -> address));
+    this.addresses = addresses;
   }
 
   /** What was derived from a configuration. Ratis returns the same object until it changes. */
@@ -86,6 +86,7 @@ public final class ClusterConfiguration implements Nodes {
       Members members,
       List<NodeAddress> all,
       Set<String> removed,
+      Map<String, RaftPeer> peers,
       Map<String, String> raftIds,
       Map<String, Intent> intents) {}
 
@@ -107,6 +108,37 @@ public final class ClusterConfiguration implements Nodes {
   @Override
   public List<NodeAddress> nodes() {
     return known().all();
+  }
+
+  public PeerAddresses addresses() {
+    return addresses;
+  }
+
+  /** The addresses that the log has for a member. */
+  public Optional<NodeAddress> logged(String node) {
+    return Optional.ofNullable(known().peers().get(node)).map(PeerAddresses::logged);
+  }
+
+  /** The addresses at which this node calls a member. */
+  public Optional<NodeAddress> address(String node) {
+    return Optional.ofNullable(known().peers().get(node)).map(addresses::of);
+  }
+
+  /** Orders the members by their last move or return; -1 if {@code node} has had none. */
+  public long movedAt(String node) {
+    return Optional.ofNullable(known().peers().get(node)).map(PeerAddresses::movedAt).orElse(-1L);
+  }
+
+  /** Whether this node's settings have newer addresses for it than its log. */
+  public boolean hasMoved() {
+    String self = RaftIds.node(server.getId().toString());
+    return !address(self).equals(logged(self));
+  }
+
+  /** See {@link dev.stele.server.port.Moves#lastIndex}. */
+  public long lastIndex() {
+    return Math.max(
+        division.getRaftLog().getNextIndex() - 1, division.getRaftLog().getLastCommittedIndex());
   }
 
   /** Ids of nodes that were removed, as the configuration lists them. */
@@ -182,10 +214,16 @@ public final class ClusterConfiguration implements Nodes {
   }
 
   private Known read(RaftConfiguration configuration) {
-    List<NodeAddress> voters = addresses(configuration.getCurrentPeers());
-    List<NodeAddress> learners = addresses(configuration.getCurrentPeers(RaftPeerRole.LISTENER));
+    Map<String, RaftPeer> peers = new HashMap<>();
+    Collection<RaftPeer> listeners = configuration.getCurrentPeers(RaftPeerRole.LISTENER);
+    // During a change a node can have two incarnations or addresses, and the new one counts.
+    Stream.of(configuration.getPreviousPeers(), configuration.getCurrentPeers(), listeners)
+        .flatMap(this::withoutOwnPast)
+        .forEach(peer -> peers.put(node(peer), peer));
+    List<NodeAddress> voters = resolve(configuration.getCurrentPeers(), peers);
+    List<NodeAddress> learners = resolve(listeners, peers);
     List<NodeAddress> leaving =
-        addresses(configuration.getPreviousPeers()).stream()
+        resolve(configuration.getPreviousPeers(), peers).stream()
             .filter(Predicate.not(voters::contains))
             .toList();
     List<NodeAddress> all =
@@ -193,15 +231,11 @@ public final class ClusterConfiguration implements Nodes {
     Members members =
         new Members(configuration.getLogEntryIndex(), false, voters, learners, leaving);
     Map<String, String> raftIds = new HashMap<>();
-    Collection<RaftPeer> listeners = configuration.getCurrentPeers(RaftPeerRole.LISTENER);
-    // During a repair a node has two incarnations, and the new one counts.
-    Stream.of(configuration.getPreviousPeers(), configuration.getCurrentPeers(), listeners)
-        .flatMap(this::withoutOwnPast)
-        .forEach(peer -> raftIds.put(node(peer), peer.getId().toString()));
+    peers.forEach((id, peer) -> raftIds.put(id, peer.getId().toString()));
     Map<String, Intent> intents = new HashMap<>();
     withoutOwnPast(listeners).forEach(peer -> intents.put(node(peer), intent(peer)));
     return new Known(
-        configuration, members, all, removed(configuration), raftIds, Map.copyOf(intents));
+        configuration, members, all, removed(configuration), peers, raftIds, Map.copyOf(intents));
   }
 
   private static Intent intent(RaftPeer learner) {
@@ -230,15 +264,9 @@ public final class ClusterConfiguration implements Nodes {
         .collect(Collectors.toUnmodifiableSet());
   }
 
-  private List<NodeAddress> addresses(Collection<RaftPeer> peers) {
+  private List<NodeAddress> resolve(Collection<RaftPeer> peers, Map<String, RaftPeer> latest) {
     return withoutOwnPast(peers)
-        .map(
-            peer ->
-                new NodeAddress(
-                    node(peer),
-                    peer.getClientAddress() == null ? "" : peer.getClientAddress(),
-                    peer.getAddress()))
-        .map(node -> ownAddresses.getOrDefault(node.id(), node))
+        .map(peer -> addresses.of(latest.getOrDefault(node(peer), peer)))
         .sorted((one, other) -> one.id().compareTo(other.id()))
         .toList();
   }
@@ -271,26 +299,87 @@ public final class ClusterConfiguration implements Nodes {
   /**
    * Replaces the configuration {@code from}, at the leader. The future completes once the new
    * configuration is committed, or with the reason why it was not.
-   *
-   * @param removed ids that must not rejoin
    */
   public CompletableFuture<RaftClientReply> configure(
-      Members from,
-      List<NodeAddress> voters,
-      List<NodeAddress> learners,
-      Set<String> removed,
-      Optional<Arrival> arrival) {
+      Situation from, Configure step, Optional<Arrival> arrival) {
     Known now = known();
-    if (now.members().index() != from.index()) {
+    if (now.members().index() != from.members().index()) {
       return CompletableFuture.failedFuture(new IOException("the configuration has changed"));
     }
+    List<RaftPeer.Builder> voters =
+        step.voters().stream().map(node -> kept(now, from, node).setAdminAddress("")).toList();
+    Set<String> removed = new TreeSet<>(step.removed(from));
+    if (!removed.isEmpty()) {
+      voters.get(0).setAdminAddress(REMOVED + String.join(",", removed));
+    }
+    List<RaftPeer.Builder> learners =
+        step.learners().stream()
+            .map(
+                node ->
+                    arrival
+                        .filter(it -> RaftIds.node(it.raftId()).equals(node.id()))
+                        .map(it -> arriving(now, from, node, it))
+                        .orElseGet(() -> kept(now, from, node)))
+            .toList();
+    return replace(now, voters, learners, priority(now));
+  }
+
+  /** Below the feature level for moves, only other changes bring new addresses into the log. */
+  private static RaftPeer.Builder kept(Known now, Situation from, NodeAddress node) {
+    RaftPeer.Builder peer = RaftPeer.newBuilder(now.peers().get(node.id()));
+    return from.allowsUpdates() ? peer : at(peer, node);
+  }
+
+  private static RaftPeer.Builder arriving(
+      Known now, Situation from, NodeAddress node, Arrival arrival) {
+    RaftPeer.Builder peer =
+        peer(node, arrival.raftId()).setAdminAddress(INTENTS.getOrDefault(arrival.intent(), ""));
+    RaftPeer before = now.peers().get(node.id());
+    if (before != null) {
+      return peer.setDataStreamAddress(before.getDataStreamAddress());
+    }
+    return from.wasRemoved(node.id()) ? PeerAddresses.supersede(peer, now.members().index()) : peer;
+  }
+
+  /**
+   * Like {@link #configure}, but changes only the addresses of {@code node}.
+   *
+   * @param supersedes whether they replace those in the other nodes' settings
+   */
+  public CompletableFuture<RaftClientReply> readdress(NodeAddress node, boolean supersedes) {
+    Known now = known();
+    Function<RaftPeer, RaftPeer.Builder> next =
+        peer -> {
+          if (!node(peer).equals(node.id())) {
+            return RaftPeer.newBuilder(peer);
+          }
+          RaftPeer.Builder moved = at(RaftPeer.newBuilder(peer), node);
+          return supersedes ? PeerAddresses.supersede(moved, now.members().index()) : moved;
+        };
+    // Ratis skips a change that keeps all ids and priorities. Equal priorities have no other
+    // effect.
+    return replace(
+        now,
+        now.configuration().getCurrentPeers().stream().map(next).toList(),
+        now.configuration().getCurrentPeers(RaftPeerRole.LISTENER).stream().map(next).toList(),
+        1 - priority(now));
+  }
+
+  private static int priority(Known now) {
+    return now.configuration().getCurrentPeers().iterator().next().getPriority();
+  }
+
+  private CompletableFuture<RaftClientReply> replace(
+      Known now, List<RaftPeer.Builder> voters, List<RaftPeer.Builder> learners, int priority) {
+    Function<RaftPeer.Builder, RaftPeer> build = peer -> peer.setPriority(priority).build();
     Arguments arguments =
         Arguments.newBuilder()
             .setMode(Mode.COMPARE_AND_SET)
-            .setServersInCurrentConf(peers(now, from.voters()))
-            .setListenersInCurrentConf(peers(now, from.learners()))
-            .setServersInNewConf(voters(now, voters, removed))
-            .setListenersInNewConf(learners(now, learners, arrival))
+            .setServersInCurrentConf(List.copyOf(now.configuration().getCurrentPeers()))
+            .setListenersInCurrentConf(
+                List.copyOf(now.configuration().getCurrentPeers(RaftPeerRole.LISTENER)))
+            .setServersInNewConf(voters.stream().map(build).toList())
+            .setListenersInNewConf(learners.stream().map(build).toList())
             .build();
     SetConfigurationRequest request =
         new SetConfigurationRequest(
@@ -329,40 +418,11 @@ public final class ClusterConfiguration implements Nodes {
     }
   }
 
-  private static List<RaftPeer> peers(Known now, List<NodeAddress> nodes) {
-    return nodes.stream().map(node -> peer(now, node).build()).toList();
-  }
-
-  private static List<RaftPeer> voters(Known now, List<NodeAddress> voters, Set<String> removed) {
-    List<RaftPeer> peers = new ArrayList<>(peers(now, voters));
-    if (!removed.isEmpty()) {
-      String ids = String.join(",", new TreeSet<>(removed));
-      peers.set(0, peer(now, voters.get(0)).setAdminAddress(REMOVED + ids).build());
-    }
-    return peers;
-  }
-
-  private static List<RaftPeer> learners(
-      Known now, List<NodeAddress> learners, Optional<Arrival> arrival) {
-    List<RaftPeer> peers = new ArrayList<>();
-    for (NodeAddress node : learners) {
-      Optional<Arrival> arrives = arrival.filter(it -> RaftIds.node(it.raftId()).equals(node.id()));
-      RaftPeer.Builder peer = arrives.map(it -> peer(node, it.raftId())).orElse(peer(now, node));
-      Intent intent =
-          arrives
-              .map(Arrival::intent)
-              .orElse(now.intents().getOrDefault(node.id(), Intent.STAYING));
-      peers.add(
-          (intent == Intent.STAYING ? peer : peer.setAdminAddress(INTENTS.get(intent))).build());
-    }
-    return peers;
-  }
-
-  private static RaftPeer.Builder peer(Known now, NodeAddress node) {
-    return peer(node, now.raftIds().getOrDefault(node.id(), node.id()));
-  }
-
   private static RaftPeer.Builder peer(NodeAddress node, String raftId) {
-    return RaftPeer.newBuilder().setId(raftId).setAddress(node.raft()).setClientAddress(node.api());
+    return at(RaftPeer.newBuilder().setId(raftId), node);
+  }
+
+  private static RaftPeer.Builder at(RaftPeer.Builder peer, NodeAddress node) {
+    return peer.setAddress(node.raft()).setClientAddress(node.api());
   }
 }

@@ -11,10 +11,8 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.stream.Collectors;
 
 /**
  * This node's consensus settings. An invalid value is rejected with an {@link
@@ -203,11 +201,6 @@ public record ConsensusSettings(
     NEWCOMER,
     /** A cluster added it. */
     ADDED
-  }
-
-  /** The Raft addresses in these settings, by node id. */
-  public Map<String, String> raftAddresses() {
-    return nodes.stream().collect(Collectors.toMap(NodeAddress::id, NodeAddress::raft));
   }
 
   /** This node's own address. */

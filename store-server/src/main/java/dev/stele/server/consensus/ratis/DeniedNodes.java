@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.port.StateStore;
 import java.util.function.Predicate;
 
@@ -12,10 +13,12 @@ import java.util.function.Predicate;
  */
 final class DeniedNodes implements Predicate<Principal> {
   private final StateStore store;
+  private final Lifecycle lifecycle;
   private long revision;
   private volatile Permissions permissions = Permissions.NONE;
 
-  DeniedNodes(StateStore store) {
+  DeniedNodes(StateStore store, Lifecycle lifecycle) {
+    this.lifecycle = lifecycle;
     this.store = store;
     refresh();
   }
@@ -34,6 +37,7 @@ final class DeniedNodes implements Predicate<Principal> {
   /** Any thread; never blocks. */
   @Override
   public boolean test(Principal node) {
-    return permissions.isDenied(node);
+    // A newcomer replays old denials, and may need the denied node to learn that they have ended.
+    return permissions.isDenied(node) && !lifecycle.state().isNewcomer();
   }
 }

@@ -28,6 +28,7 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Network;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
@@ -63,11 +64,15 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.ExitUtils;
 import org.apache.ratis.util.LifeCycle;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Runs Ratis at this node: builds, starts and stops it, and gives access to its parts. */
 public final class RatisNode {
 
   public static final Duration HEALTH_EVERY = Duration.ofMillis(HealthRule.SAMPLE_MILLIS);
+
+  private static final Logger LOG = LoggerFactory.getLogger(RatisNode.class);
 
   private final ConsensusSettings settings;
   private final RaftGroupId groupId;
@@ -98,6 +103,7 @@ public final class RatisNode {
 
   private volatile boolean started;
   private volatile boolean closing;
+  private volatile boolean arrived;
 
   /**
    * Prepares Ratis without joining the cluster yet. The caller owns the store, and closes it after
@@ -134,11 +140,12 @@ public final class RatisNode {
     RatisMetrics.bind(memberId, meters, activity);
     VoteSync votes = new VoteSync(hooks.disk(), faults);
     this.holds = new CopyHolds(ticker);
-    this.denied = new DeniedNodes(store);
+    this.denied = new DeniedNodes(store, lifecycle);
     this.history = historyGuard(lifecycle, ticker);
     this.stateMachine =
         new StoreStateMachine(
             store, after, ticker, meters, faults, onLeadership, votes, appended, settings);
+    PeerAddresses addresses = new PeerAddresses(settings.nodes(), settings.raftDirectory());
     StateAge age = new StateAge(stateMachine::getLastAppliedTermIndex);
     this.server =
         build(
@@ -150,21 +157,21 @@ public final class RatisNode {
                 groupId.getUuid().toString(),
                 settings.raftListen(),
                 hooks.network(),
-                votes.guard(health::mayStand),
+                votes.guard(() -> health.mayStand() && !isArriving()),
                 age::heard,
                 history,
                 new SnapshotInstallHandler(this::division, holds, copyNeeded),
                 ticker,
                 settings.electionTimeoutMin(),
                 settings.electionTimeoutMax(),
-                settings.raftAddresses()));
+                addresses::of));
     this.division = server.getDivision(groupId);
     this.timeouts = ElectionTimeouts.installAt(division, ticker);
     this.entries = new RatisEntryLog(division, appended, client, callIds::incrementAndGet);
     this.status = new RaftStatus(division, age, health, ticker);
     this.leaders = new LeaderLog(settings.selfId(), status);
     this.cluster =
-        new ClusterConfiguration(server, division, client, callIds::incrementAndGet, settings);
+        new ClusterConfiguration(server, division, client, callIds::incrementAndGet, addresses);
     this.purger = new LogPurger(division, settings.laggardLogBytes(), settings.heapBytes(), holds);
     this.resignation = resignation(ticker);
     this.feed = feed(after);
@@ -243,8 +250,10 @@ public final class RatisNode {
       new RaftLogChecker(settings.selfId(), settings.raftDirectory(), group, store.durable()).run();
       stateMachine.afterApply(new AppliedEntryEvictor(division));
       server.start();
+      long index = division.getRaftConf().getLogEntryIndex();
       TransportType.started(server, CommitSignal.replaceAt(division));
       RaftRoles.begin(division);
+      cluster.addresses().started(index);
     } catch (DamagedLogException e) {
       close();
       throw e;
@@ -254,6 +263,32 @@ public final class RatisNode {
     }
     status.started();
     started = true;
+    settings.nodes().forEach(this::logIfOutdated);
+  }
+
+  private void logIfOutdated(NodeAddress listed) {
+    cluster
+        .address(listed.id())
+        .filter(now -> !now.equals(listed))
+        .ifPresent(
+            now ->
+                LOG.atInfo()
+                    .addKeyValue("node", settings.selfId())
+                    .log(
+                        "ignoring the entry for {} in cluster.nodes, because it has since moved to {}/{}",
+                        now.id(),
+                        now.api(),
+                        now.raft()));
+  }
+
+  /** Whether this node has new addresses, and does not campaign yet because it may be a copy. */
+  public boolean isArriving() {
+    return !arrived && cluster.hasMoved();
+  }
+
+  /** Ends {@link #isArriving}. */
+  public void arrived() {
+    arrived = true;
   }
 
   /** The thread that sends entries to the followers. It exists from {@link #start} on. */

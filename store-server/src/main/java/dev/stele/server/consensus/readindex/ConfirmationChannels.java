@@ -80,6 +80,7 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   /** Makes the cluster's nodes reachable from now on, and follows membership changes. */
   public void follow(Nodes belonging) {
     roster = belonging;
+    tls.follow(belonging);
     keepUp();
   }
 
@@ -196,19 +197,10 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   /**
    * Asks a member for its configuration. Fails when the node can't be reached, is another one, or
    * has another secret or Raft group.
-   *
-   * @param clusterId of this node's data; empty if it is unknown
-   * @param awaitsFounder whether {@code node} is a founder that has never contacted this one
    */
   public CompletableFuture<BelongingResponse> configuration(
-      NodeAddress node, String clusterId, boolean awaitsFounder, long deadlineNanos) {
-    BelongingRequest request =
-        BelongingRequest.newBuilder()
-            .setGroupId(groupId)
-            .setClusterId(clusterId)
-            .setAwaitsFounder(awaitsFounder)
-            .build();
-    return once(link(node), request, deadlineNanos);
+      NodeAddress node, BelongingRequest.Builder request, long deadlineNanos) {
+    return once(link(node), request.setGroupId(groupId).build(), deadlineNanos);
   }
 
   /**
@@ -219,12 +211,13 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
    * @param replaces whether the configuration has an earlier incarnation of it
    */
   public CompletableFuture<BelongingResponse> belonging(
-      NodeAddress node, String cluster, boolean replaces, long deadlineNanos) {
+      NodeAddress node, String cluster, boolean replaces, boolean wasRemoved, long deadlineNanos) {
     BelongingRequest request =
         BelongingRequest.newBuilder()
             .setGroupId(groupId)
             .setCluster(cluster)
             .setReplaces(replaces)
+            .setWasRemoved(wasRemoved)
             .build();
     return once(link(node), request, deadlineNanos);
   }

@@ -16,6 +16,7 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Stamp;
+import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.MapStateStore;
@@ -42,7 +43,7 @@ final class DeniedNodesTest {
 
   @Test
   void denialsFollowLocallyAppliedState() {
-    DeniedNodes denied = new DeniedNodes(store);
+    DeniedNodes denied = new DeniedNodes(store, Lifecycle.SERVING);
     assertThat(isDenied(denied, "n3")).isFalse();
     apply(new FormCluster(new ClusterIdentity("c", 0), 3, new TreeMap<>()));
     Put deny = new Put(DENIAL, Bytes.utf8("node:n3"), Expect.ANYTHING, Optional.empty(), List.of());
@@ -50,7 +51,9 @@ final class DeniedNodesTest {
     denied.refresh();
     assertThat(isDenied(denied, "n3")).isTrue();
     assertThat(isDenied(denied, "n2")).isFalse();
-    assertThat(isDenied(new DeniedNodes(store), "n3")).as("from the start on").isTrue();
+    assertThat(isDenied(new DeniedNodes(store, Lifecycle.SERVING), "n3"))
+        .as("from the start on")
+        .isTrue();
     Delete allow = new Delete(KeyRange.single(DENIAL), OptionalLong.empty(), List.of());
     apply(new CallerCommand(Principal.STORE, allow));
     denied.refresh();

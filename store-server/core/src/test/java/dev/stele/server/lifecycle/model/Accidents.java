@@ -4,6 +4,7 @@ package dev.stele.server.lifecycle.model;
 import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Damage;
 import dev.stele.server.lifecycle.Event;
+import dev.stele.server.lifecycle.MoveRules;
 import dev.stele.server.lifecycle.State;
 import java.util.List;
 
@@ -36,6 +37,9 @@ record Accidents(World world) {
       }
 
       case ROLL_BACK -> rollBack(at);
+      case MOVE -> move(at);
+      case CLONE -> copy(at);
+      case RETURN -> comeBack(at);
       case DAMAGE -> damage(at);
       case ADD, REMOVE -> wish(at, kind == Step.Kind.ADD ? Node.Wish.ADD : Node.Wish.REMOVE);
       case RESTORE_OTHERS -> restore(at, false);
@@ -48,6 +52,48 @@ record Accidents(World world) {
   private void stop(int at) {
     new DriverModel(world, at).report(new Event.Stop());
     world.nodes[at] = world.nodes[at].down(world.nodes[at].disk());
+  }
+
+  /** An old release keeps the cluster below the feature level for moves and returns. */
+  private boolean allowsUpdates() {
+    return !world.model.scenario.oldPeer();
+  }
+
+  private void move(int at) {
+    Node node = world.nodes[at];
+    if (allowsUpdates() && node.log() != null && node.around().site() == Node.Site.FIRST) {
+      world.nodes[at] = node.down(node.disk()).with(node.around().at(Node.Site.MOVED));
+    }
+  }
+
+  /** The copy stops before it takes part, so it needs no place in the world. */
+  private void copy(int at) {
+    Node node = world.nodes[at];
+    int leader = node.isOpen() ? new RaftModel(world).leaderOf(at) : Config.NONE;
+    if (leader != Config.NONE
+        && (new LeaderModel(world, leader).acceptsCopy(at)
+            || MoveRules.beside(node.instance(at, true), true, node.instance(at, false)).isEmpty()
+            || MoveRules.beside(node.instance(at, false), false, node.instance(at, true))
+                .isPresent())) {
+      world.violate("a copy displaces a running node");
+    }
+  }
+
+  private void comeBack(int at) {
+    Node node = world.nodes[at];
+    int leader = new Rules(world).servingLeader();
+    if (allowsUpdates()
+        && leader != Config.NONE
+        && world.nodes[leader].log().config.at(at).role() == Config.Role.REMOVED
+        && node.around().wish() == Node.Wish.NONE
+        && node.around().shelf() == null) {
+      // A disk that knows of its removal never starts.
+      Disk old = node.markers().belonging() == Belonging.REMOVED ? null : node.disk();
+      world.nodes[at] =
+          node.down(Disk.EMPTY)
+              .with(node.setup().joining())
+              .with(node.around().with(Node.Wish.ADD).shelved(old));
+    }
   }
 
   private void damage(int at) {
@@ -147,7 +193,7 @@ record Accidents(World world) {
     boolean isSecond =
         node.markers().damage() != null
             && node.markers().damage().kind() == Damage.Kind.SECOND_CLUSTER;
-    if (isForeign || isSecond) {
+    if (isForeign || isSecond || node.markers().belonging() == Belonging.REMOVED) {
       // Move its data away, and start it with cluster.join.
       world.nodes[at] = node.down(Disk.EMPTY).with(node.setup().joining());
     } else if (node.state() instanceof State.Unfit) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lifecycle.model;
 
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.Event.Seat;
 import dev.stele.server.lifecycle.MembershipPlan.Intent;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
@@ -34,11 +35,11 @@ record Config(List<Place> places) {
   /**
    * @param oldVoter in a joint configuration, the incarnation that votes in its old half
    */
-  record Place(int incarnation, Role role, int oldVoter) {
-    static final Place ABSENT = new Place(NONE, Role.ABSENT, NONE);
+  record Place(int incarnation, Role role, int oldVoter, boolean moved) {
+    static final Place ABSENT = new Place(NONE, Role.ABSENT, NONE, false);
 
     static Place voter(int incarnation) {
-      return new Place(incarnation, Role.VOTER, NONE);
+      return new Place(incarnation, Role.VOTER, NONE, false);
     }
 
     boolean isListed() {
@@ -90,16 +91,25 @@ record Config(List<Place> places) {
       int oldVoter = isJoint && old.role() == Role.VOTER ? old.incarnation() : NONE;
       next.add(
           each == node
-              ? new Place(incarnation, role, oldVoter)
-              : new Place(old.incarnation(), old.role(), oldVoter));
+              ? new Place(incarnation, role, oldVoter, old.moved())
+              : new Place(old.incarnation(), old.role(), oldVoter, old.moved()));
     }
+    return new Config(next);
+  }
+
+  /** With the new address of {@code node}. */
+  Config moving(int node) {
+    List<Place> next = new ArrayList<>(places);
+    next.set(node, new Place(at(node).incarnation(), at(node).role(), at(node).oldVoter(), true));
     return new Config(next);
   }
 
   /** The second entry of a change. */
   Config settled() {
     return new Config(
-        places.stream().map(it -> new Place(it.incarnation(), it.role(), NONE)).toList());
+        places.stream()
+            .map(it -> new Place(it.incarnation(), it.role(), NONE, it.moved()))
+            .toList());
   }
 
   /**
@@ -132,6 +142,10 @@ record Config(List<Place> places) {
 
   static NodeAddress address(int node) {
     return new NodeAddress(id(node), id(node) + ":1", id(node) + ":2");
+  }
+
+  static NodeAddress newAddress(int node) {
+    return new NodeAddress(id(node), id(node) + ":3", id(node) + ":4");
   }
 
   List<Integer> nodes(Predicate<Place> wanted) {
@@ -169,6 +183,14 @@ record Config(List<Place> places) {
             List.of());
     Set<String> gone =
         nodes(it -> it.role() == Role.REMOVED).stream().map(Config::id).collect(Collectors.toSet());
-    return new Situation(id(leader), members, aliveIds, lag, gone, Set.copyOf(raftIds()), intents);
+    return new Situation(
+        id(leader),
+        members,
+        aliveIds,
+        lag,
+        gone,
+        Set.copyOf(raftIds()),
+        intents,
+        FeatureLevels.MEMBER_UPDATES);
   }
 }

@@ -262,7 +262,8 @@ final class DriverModel {
       // FOLLOWS differs only in a message.
       contact = Contact.NONE;
     }
-    return new Event.Observed(seat, contact, awaitsEpoch(), Optional.empty(), LONG_MILLIS);
+    return new Event.Observed(
+        seat, contact, awaitsEpoch(), node().hasMoved(self), Optional.empty(), LONG_MILLIS);
   }
 
   boolean awaitsEpoch() {
@@ -276,6 +277,7 @@ final class DriverModel {
       if (world.reaches(self, peer)) {
         answers.put(Config.id(peer), answer(peer));
       } else if (peer != self
+          && world.finds(self, peer)
           && !node().around().isolated()
           && world.nodes[peer].isReachable()
           && !world.has(self, OldBehavior.REFUSAL_IS_SILENCE)) {
@@ -311,6 +313,10 @@ final class DriverModel {
   }
 
   private void askPeers() {
+    if (node().leads()) {
+      new LeaderModel(world, self).announced(self);
+      return;
+    }
     Log own = node().log();
     for (int peer = 0; peer < world.nodes.length && node().isOpen(); peer++) {
       Config.Place place = own.config.at(peer);
@@ -318,6 +324,9 @@ final class DriverModel {
         continue;
       }
       call(peer, Optional.empty());
+      if (node().hasMoved(self) && world.nodes[peer].leads()) {
+        new LeaderModel(world, peer).announced(self);
+      }
       Node other = world.nodes[peer];
       int cluster = node().raft().cluster();
       if (reportsConfiguration(other)

@@ -125,7 +125,10 @@ final class Fingerprints {
             setup.joins(),
             setup.renamed(),
             setup.isOld());
-    return state << 12 | flags << 2 | node.around().wish().ordinal();
+    return state << 14
+        | node.around().site().ordinal() << 12
+        | flags << 2
+        | node.around().wish().ordinal();
   }
 
   private static int bits(boolean... flags) {
@@ -181,7 +184,8 @@ final class Fingerprints {
     for (int at : order) {
       Config.Place place = log.config.at(at);
       add(
-          place.role().ordinal() << 16
+          (place.moved() ? 1 << 24 : 0)
+              | place.role().ordinal() << 16
               | dataId(at, place.incarnation()) << 8
               | dataId(at, place.oldVoter()));
     }

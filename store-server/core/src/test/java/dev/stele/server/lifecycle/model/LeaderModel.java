@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lifecycle.model;
 
+import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.MembershipPlan;
 import dev.stele.server.lifecycle.MembershipPlan.Intent;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
+import dev.stele.server.lifecycle.MoveRules;
 import dev.stele.server.lifecycle.RepairRules;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.RaftIds;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -64,6 +67,28 @@ final class LeaderModel {
         new DriverModel(world, node).report(new Event.Superseded(other.log() != null));
       }
     }
+  }
+
+  /** {@code MoveRecorder}. */
+  void announced(int node) {
+    Node mover = world.nodes[node];
+    if (!isChanging()
+        && !config().at(node).moved()
+        && mover.log().history.equals(world.nodes[leader].log().history)) {
+      MoveRules.Instance moved = mover.instance(node, true);
+      Optional<MoveRules.Instance> atOld =
+          Optional.of(moved).filter(it -> node == leader || world.finds(leader, node));
+      if (MoveRules.objection(moved, atOld, mover.raft().commit(), situation()).isEmpty()) {
+        raft.append(leader, config().moving(node));
+      }
+    }
+  }
+
+  /** Whether it would give the place of {@code node}, whose API it cannot call, to a copy. */
+  boolean acceptsCopy(int node) {
+    return MoveRules.objection(
+            world.nodes[node].instance(node, true), Optional.empty(), -1, situation())
+        .isEmpty();
   }
 
   boolean hasWork(int node) {
@@ -146,7 +171,19 @@ final class LeaderModel {
       world.nodes[node] = world.nodes[node].with(new Disk.Raft(own.group(), null, 0, false));
       driver.report(new Event.Reopen());
     }
-    if (!config().at(node).isListed()) {
+    if (situation().wasRemoved(Config.id(node))) {
+      driver.report(new Event.InvitedBack());
+      // It catches up before it is listed, and so passes its own removal.
+      for (Event.Seat seat : List.of(Event.Seat.LEAVING, Event.Seat.REMOVED)) {
+        driver.report(
+            new Event.Observed(seat, Event.Contact.NONE, false, false, Optional.empty(), 0));
+      }
+      if (world.nodes[node].markers().belonging() == Belonging.REMOVED) {
+        world.violate("a node that returns takes itself for removed");
+      } else if (world.nodes[node].isOpen() && world.nodes[node].disk().incarnation() == 0) {
+        world.violate("a removed id returns as its first incarnation");
+      }
+    } else if (!config().at(node).isListed()) {
       driver.report(new Event.Invited());
     }
     return world.nodes[node].isOpen() && world.nodes[node].state().usesRaft();

@@ -101,12 +101,14 @@ final class Model {
           case TICK ->
               at.state() != null
                   && !(at.state() instanceof State.Serving
+                      && !at.hasMoved(node)
                       && new RaftModel(before).leaderOf(node) != Config.NONE);
           // A removed node exits again.
           case START ->
               at.state() == null
                   && (at.markers().belonging() != Belonging.REMOVED
                       || at.markers().damage() == null);
+          case PUBLISH -> at.around().site() == Node.Site.MOVED;
           case HEAL -> at.around().isolated();
           case MOUNT -> at.around().shelf() != null;
           case CRASH, DAMAGE, REOPEN, FAIL_TO_OPEN, REQUEST, REQUEST_WHILE_DOWN ->
@@ -150,6 +152,9 @@ final class Model {
       case CHANGE -> new LeaderModel(world, node).change(step.other());
       case HEAL ->
           world.nodes[node] = world.nodes[node].with(world.nodes[node].around().isolated(false));
+      case PUBLISH ->
+          world.nodes[node] =
+              world.nodes[node].with(world.nodes[node].around().at(Node.Site.PUBLISHED));
       case MOUNT -> new Accidents(world).mount(node);
       case REMEDY -> new Accidents(world).remedy(node);
       default -> new Accidents(world).happen(step.kind(), node);

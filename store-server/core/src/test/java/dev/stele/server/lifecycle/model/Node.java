@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lifecycle.model;
 
+import dev.stele.server.lifecycle.MoveRules;
 import dev.stele.server.lifecycle.State;
 import org.jspecify.annotations.Nullable;
 
@@ -32,29 +33,42 @@ record Node(Setup setup, Disk disk, @Nullable State state, boolean leads, Around
     REMOVE
   }
 
+  /** Where a node runs. It moves at most once. */
+  enum Site {
+    FIRST,
+    /** Only its own settings have the new address. */
+    MOVED,
+    /** All nodes' settings have it. */
+    PUBLISHED
+  }
+
   /**
    * What surrounds the node.
    *
    * @param shelf a missing volume, which will return while the node runs or is down
    * @param dataIds how many data directories this address has had
    */
-  record Around(boolean isolated, Wish wish, @Nullable Disk shelf, int dataIds) {
-    static final Around QUIET = new Around(false, Wish.NONE, null, 0);
+  record Around(boolean isolated, Wish wish, @Nullable Disk shelf, int dataIds, Site site) {
+    static final Around QUIET = new Around(false, Wish.NONE, null, 0, Site.FIRST);
+
+    Around at(Site now) {
+      return new Around(isolated, wish, shelf, dataIds, now);
+    }
 
     Around isolated(boolean now) {
-      return new Around(now, wish, shelf, dataIds);
+      return new Around(now, wish, shelf, dataIds, site);
     }
 
     Around with(Wish now) {
-      return new Around(isolated, now, shelf, dataIds);
+      return new Around(isolated, now, shelf, dataIds, site);
     }
 
     Around shelved(@Nullable Disk disk) {
-      return new Around(isolated, wish, disk, dataIds);
+      return new Around(isolated, wish, disk, dataIds, site);
     }
 
     Around nextDataId() {
-      return new Around(isolated, wish, shelf, dataIds + 1);
+      return new Around(isolated, wish, shelf, dataIds + 1, site);
     }
   }
 
@@ -72,6 +86,21 @@ record Node(Setup setup, Disk disk, @Nullable State state, boolean leads, Around
 
   boolean isOpen() {
     return state != null && !(state instanceof State.Closed);
+  }
+
+  /** Whether its log has another address for it than its settings. */
+  boolean hasMoved(int self) {
+    return around.site() != Site.FIRST
+        && log() != null
+        && log().config.at(self).isListed()
+        && !log().config.at(self).moved();
+  }
+
+  MoveRules.Instance instance(int self, boolean moved) {
+    return new MoveRules.Instance(
+        Config.raftId(self, disk.incarnation()),
+        moved ? Config.newAddress(self) : Config.address(self),
+        log() == null ? -1 : log().length);
   }
 
   boolean isReachable() {

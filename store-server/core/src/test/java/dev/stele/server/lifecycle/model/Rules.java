@@ -115,7 +115,8 @@ record Rules(World world) {
       return false;
     }
     for (int peer = 0; peer < setup.founders() && setup.founders() > 1; peer++) {
-      boolean isHeard = node(peer).isReachable() && !node(self).around().isolated();
+      boolean isHeard =
+          world.finds(self, peer) && node(peer).isReachable() && !node(self).around().isolated();
       if (peer != self
           && node(peer).disk().hasRun()
           && (isHeard || world.model.scenario.needsAllFounders())) {
@@ -169,6 +170,7 @@ record Rules(World world) {
       boolean isReady =
           node(member).state() instanceof State.Serving
               && Log.contains(log, node(member).log())
+              && !node(member).hasMoved(member)
               && raft.leaderOf(member) == leader
               && node(member).disk().incarnation() == place.incarnation();
       // A removal needs a quorum both with and without its node.
@@ -264,7 +266,9 @@ record Rules(World world) {
     Log log = node(leader).log();
     List<Integer> voters = log.config.nodes(it -> it.role() == Config.Role.VOTER);
     for (int member : log.config.nodes(Config.Place::isListed)) {
-      if (node(member).state() instanceof State.Serving && node(member).log() == log) {
+      if (node(member).state() instanceof State.Serving
+          && node(member).log() == log
+          && !node(member).hasMoved(member)) {
         continue;
       }
       if (voters.size() < 3

@@ -16,6 +16,7 @@ record Step(Kind kind, int node, int other, int crashAfter) {
     CHANGE("changes the configuration for"),
     HEAL("is reachable again"),
     MOUNT("gets its volume back"),
+    PUBLISH("is listed at its new address in all settings"),
     REMEDY("gets the manual's remedy"),
 
     CRASH("crashes"),
@@ -27,11 +28,14 @@ record Step(Kind kind, int node, int other, int crashAfter) {
     DAMAGE("finds its store damaged"),
     ADD("is to be added"),
     REMOVE("is to be removed"),
+    RETURN("is to be added again, on an empty disk; its old one may come back"),
     RESTORE_OTHERS("is left out of a restore"),
     FORCE("is forced to be a new cluster, and the others restart empty"),
 
     // These are left out of the deepest exploration.
     REOPEN("reopens to install a snapshot"),
+    MOVE("restarts at another address"),
+    CLONE("is copied, and the copy starts at another address"),
     FAIL_TO_OPEN("restarts, and finds its log damaged"),
     REQUEST("is told to rejoin"),
     REQUEST_WHILE_DOWN("restarts, and has been told to rejoin");

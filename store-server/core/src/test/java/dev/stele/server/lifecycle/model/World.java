@@ -113,9 +113,16 @@ final class World {
     }
   }
 
+  /** Whether {@code from} has the current address of {@code to}. */
+  boolean finds(int from, int to) {
+    return nodes[to].around().site() != Node.Site.MOVED
+        || (nodes[from].log() != null && nodes[from].log().config.at(to).moved());
+  }
+
   /** Whether a call that names its receiver gets through. */
   boolean reaches(int from, int to) {
     return from != to
+        && finds(from, to)
         && !nodes[from].around().isolated()
         && nodes[to].isReachable()
         && !nodes[to].setup().renamed();

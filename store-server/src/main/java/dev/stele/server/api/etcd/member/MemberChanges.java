@@ -30,6 +30,7 @@ import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
+import dev.stele.tls.HostNodeIds;
 import io.grpc.Status;
 import java.util.List;
 import java.util.UUID;
@@ -53,6 +54,8 @@ public final class MemberChanges {
   private final Operation<MemberAddRequest, MemberAddResponse> additions;
   private final Operation<MemberPromoteRequest, MemberPromoteResponse> promotions;
   private final Operation<MemberRemoveRequest, MemberRemoveResponse> removals;
+
+  private final Operation<MemberUpdateRequest, MemberUpdateResponse> updates;
 
   /** Concurrent additions would not see each other's URLs. */
   private final InFlightLimit adding = new InFlightLimit(1);
@@ -79,6 +82,14 @@ public final class MemberChanges {
             (call, request) ->
                 requests.atLeader(
                     call, Repeat.IDEMPOTENT, () -> fresh(call, () -> promoteHere(call, request))));
+    updates =
+        leader.operation(
+            "MemberUpdate",
+            MemberUpdateRequest.getDefaultInstance(),
+            MemberUpdateResponse.getDefaultInstance(),
+            (call, request) ->
+                requests.atLeader(
+                    call, Repeat.IDEMPOTENT, () -> fresh(call, () -> updateHere(call, request))));
     removals =
         leader.operation(
             "MemberRemove",
@@ -118,39 +129,60 @@ public final class MemberChanges {
         done -> CallResult.now(done.toBuilder().setHeader(headers.at(0)).build()));
   }
 
-  /**
-   * A node's id depends on its host, so its URL cannot change. Start scripts set the same URL at
-   * every restart, which succeeds.
-   */
+  /** Start scripts set the same URL at every restart, which succeeds at any feature level. */
   public CompletableFuture<CallResult<MemberUpdateResponse>> update(
       Call call, MemberUpdateRequest request) {
     requireServed("replace");
     return fresh(
         call,
         () -> {
-          String id = find(request.getID());
-          String address = firstUrl(request.getPeerURLsList()).address();
-          NodeAddress owner =
-              all().stream()
-                  .filter(node -> node.raft().equals(address))
-                  .findFirst()
-                  .orElseThrow(
-                      () ->
-                          new RefusedException(
-                              EtcdErrors.verbatim(
-                                  Reason.INVALID_FIELD,
-                                  Status.Code.UNIMPLEMENTED,
-                                  "stele: a peer URL cannot change: remove the member and add it again, or restart"
-                                      + " the only member with its new URL and --force-new-cluster")));
-          if (!owner.id().equals(id)) {
-            throw EtcdError.PEER_URL_EXISTS.exception();
+          if (all().contains(target(request))) {
+            return updated();
           }
-          return CallResult.now(
-              MemberUpdateResponse.newBuilder()
-                  .setHeader(headers.at(0))
-                  .addAllMembers(members.known())
-                  .build());
+          EtcdErrors.requireLevel(context.store().meta(), FeatureLevels.MEMBER_UPDATES);
+          return EtcdLeader.then(
+              updates.call(call, request),
+              done -> CallResult.now(done.toBuilder().setHeader(headers.at(0)).build()));
         });
+  }
+
+  private NodeAddress target(MemberUpdateRequest request) {
+    String id = find(request.getID());
+    NodeAddress node = firstUrl(request.getPeerURLsList()).node(id);
+    requireFreePorts(node);
+    return node;
+  }
+
+  private CompletableFuture<CallResult<MemberUpdateResponse>> updateHere(
+      Call call, MemberUpdateRequest request) {
+    NodeAddress node = target(request);
+    Membership.Change move = new Membership.Move(node);
+    Member pending = facts.read().get(node.id());
+    if (pending == null || context.node(node.id()).isPresent()) {
+      return EtcdLeader.then(change(call, move, EtcdError.TIMEOUT), done -> updated());
+    }
+    Member moved =
+        pending.toBuilder().setPeerURLs(0, firstUrl(request.getPeerURLsList()).toString()).build();
+    if (context.tls().context().isPresent()
+        && !HostNodeIds.matches(node.id(), List.of(PeerUrl.of(node, true).host()))) {
+      // Its peers accept a certificate for another host only once the Raft log has that host.
+      throw EtcdErrors.invalid(
+          "this member has not started yet, so its host cannot change: remove the member and add it again");
+    }
+    return EtcdLeader.then(
+        facts.put(node.id(), moved, call.deadlineNanos()),
+        written -> {
+          AdminLog.changed(call.caller().principal(), move);
+          return updated();
+        });
+  }
+
+  private CompletableFuture<CallResult<MemberUpdateResponse>> updated() {
+    return CallResult.now(
+        MemberUpdateResponse.newBuilder()
+            .setHeader(headers.at(0))
+            .addAllMembers(members.known())
+            .build());
   }
 
   /** Other nodes have ids and ports that do not follow from a peer URL. */
@@ -224,9 +256,11 @@ public final class MemberChanges {
     return url;
   }
 
-  private void requireRoom(NodeAddress node) {
-    List<NodeAddress> all = all();
-    for (NodeAddress other : all) {
+  private void requireFreePorts(NodeAddress node) {
+    for (NodeAddress other : all()) {
+      if (other.id().equals(node.id())) {
+        continue;
+      }
       if (other.raft().equals(node.raft())) {
         throw EtcdError.PEER_URL_EXISTS.exception();
       }
@@ -236,7 +270,11 @@ public final class MemberChanges {
                 .formatted(node.raft(), node.api(), other.raft(), other.api()));
       }
     }
-    if (all.size() >= MAX_MEMBERS) {
+  }
+
+  private void requireRoom(NodeAddress node) {
+    requireFreePorts(node);
+    if (all().size() >= MAX_MEMBERS) {
       throw EtcdErrors.invalid(
           "the cluster has the maximum of " + MAX_MEMBERS + " members: remove one first");
     }

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
@@ -55,7 +56,7 @@ final class OutboundConnection {
 
   private final TransportSettings settings;
   private final String peer;
-  private final HostPort address;
+  private final Supplier<HostPort> address;
   private final TransportThreads threads;
   private final EventLoop loop;
   private final LongObjectHashMap<Pending<?>> pending = new LongObjectHashMap<>();
@@ -78,7 +79,10 @@ final class OutboundConnection {
   private boolean answersTerm;
 
   OutboundConnection(
-      TransportSettings settings, String peer, HostPort address, TransportThreads threads) {
+      TransportSettings settings,
+      String peer,
+      Supplier<HostPort> address,
+      TransportThreads threads) {
     this.settings = settings;
     this.peer = peer;
     this.address = address;
@@ -321,7 +325,7 @@ final class OutboundConnection {
     try {
       threads.block(
           () -> {
-            InetSocketAddress target = address.resolveQuickly();
+            InetSocketAddress target = address.get().resolveQuickly();
             onLoop(() -> open(begun, target));
           });
     } catch (RejectedExecutionException e) {
@@ -335,7 +339,7 @@ final class OutboundConnection {
     }
     if (target.isUnresolved()) {
       // Netty would repeat the lookup on this loop, which also sends the other peers' heartbeats.
-      lost(begun, new UnknownHostException("cannot resolve " + address.host()));
+      lost(begun, new UnknownHostException("cannot resolve " + target.getHostString()));
       return;
     }
     Future<?> unusedConnected =

@@ -4,6 +4,7 @@ package dev.stele.server.consensus.ratis.transport;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.consensus.ratis.transport.SnapshotNotifier.InstallRule;
+import dev.stele.server.port.NodeAddress;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
@@ -252,6 +254,13 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   @Override
   public InstallSnapshotRequestProto newInstallSnapshotNotificationRequest(TermIndex first) {
     RaftConfiguration nodes = getServer().getRaftConf();
+    LogEntryProto.Builder entry =
+        LogProtoUtils.toLogEntryProto(nodes, null, nodes.getLogEntryIndex()).toBuilder();
+    // The follower downloads from these nodes, and the log may still have their old addresses.
+    for (RaftPeerProto.Builder peer : entry.getConfigurationEntryBuilder().getPeersBuilderList()) {
+      NodeAddress node = settings.addresses().apply(ProtoUtils.toRaftPeer(peer.build()));
+      peer.setAddress(node.raft()).setClientAddress(node.api());
+    }
     return InstallSnapshotRequestProto.newBuilder()
         .setServerRequest(
             RaftRpcRequestProto.newBuilder()
@@ -260,8 +269,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
                 .setRaftGroupId(
                     ProtoUtils.toRaftGroupIdProtoBuilder(getServer().getMemberId().getGroupId())))
         .setLeaderTerm(getServer().getInfo().getCurrentTerm())
-        .setLastRaftConfigurationLogEntryProto(
-            LogProtoUtils.toLogEntryProto(nodes, null, nodes.getLogEntryIndex()))
+        .setLastRaftConfigurationLogEntryProto(entry)
         .setNotification(NotificationProto.newBuilder().setFirstAvailableTermIndex(first.toProto()))
         .build();
   }

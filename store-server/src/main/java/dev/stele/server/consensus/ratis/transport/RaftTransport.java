@@ -8,7 +8,6 @@ import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.Handshake.CalledHandshake;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
 import dev.stele.server.consensus.ratis.transport.TransportThreads.HostPort;
-import dev.stele.server.port.RaftIds;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.socket.SocketChannel;
@@ -71,7 +70,7 @@ final class RaftTransport implements RaftServerRpc {
   private final VoteRule.Voter voter;
   private final RaftGroupId groupId;
   private final RaftRpcRequestProto termQuery;
-  private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
+  private final Map<RaftPeerId, RaftPeer> peers = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
 
   /** In the order of {@link SpareRule}, so that a spare follower gets each entry last. */
@@ -199,32 +198,25 @@ final class RaftTransport implements RaftServerRpc {
     }
   }
 
-  /** Uses the address in this node's own settings, or else the latest one in the log. */
+  /**
+   * A new address applies from the next connection on. So a member that still runs at its old one
+   * receives its own move, and helps to commit it.
+   */
   @Override
-  public synchronized void addRaftPeers(Collection<RaftPeer> added) {
-    for (RaftPeer peer : added) {
-      String address =
-          settings
-              .ownAddresses()
-              .getOrDefault(RaftIds.node(peer.getId().toString()), peer.getAddress());
-      String before = addresses.put(peer.getId(), address);
-      OutboundConnection elsewhere = address.equals(before) ? null : outbound.remove(peer.getId());
-      if (elsewhere != null) {
-        elsewhere.close();
-      }
-    }
+  public void addRaftPeers(Collection<RaftPeer> added) {
+    added.forEach(peer -> peers.put(peer.getId(), peer));
   }
 
   /** The link to a peer; any thread. */
   synchronized OutboundConnection connection(RaftPeerId id) throws IOException {
     TransportThreads running = threads;
-    String address = addresses.get(id);
-    if (running == null || address == null) {
+    if (running == null || !peers.containsKey(id)) {
       throw new IOException(
           running == null ? "the Raft listener is not running" : "unknown node " + id);
     }
     return outbound.computeIfAbsent(
-        id, any -> new OutboundConnection(settings, id.toString(), HostPort.of(address), running));
+        id,
+        any -> new OutboundConnection(settings, id.toString(), () -> latestAddress(id), running));
   }
 
   @Override
@@ -365,11 +357,14 @@ final class RaftTransport implements RaftServerRpc {
 
   /** Where a peer listens. */
   HostPort address(RaftPeerId id) throws IOException {
-    String address = addresses.get(id);
-    if (address == null) {
+    if (!peers.containsKey(id)) {
       throw new IOException("unknown node " + id);
     }
-    return HostPort.of(address);
+    return latestAddress(id);
+  }
+
+  private HostPort latestAddress(RaftPeerId id) {
+    return HostPort.of(settings.addresses().apply(peers.get(id)).raft());
   }
 
   @Override

@@ -4,16 +4,18 @@ package dev.stele.server.consensus.ratis.transport;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.port.Network;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Map;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
@@ -31,8 +33,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
  * @param installs for nodes whose next entries were purged
  * @param electionTimeoutMin of Raft
  * @param electionTimeoutMax of Raft
- * @param ownAddresses node addresses from this node's own settings, by id, so that a cluster can
- *     move to new addresses with a restart
+ * @param addresses where this node calls a peer of the log
  */
 public record TransportSettings(
     PeerIdentity identity,
@@ -48,7 +49,7 @@ public record TransportSettings(
     Ticker ticker,
     Duration electionTimeoutMin,
     Duration electionTimeoutMax,
-    Map<String, String> ownAddresses) {
+    Function<RaftPeer, NodeAddress> addresses) {
   /**
    * The maximum delay between attempts to reach an unavailable node, after the first few attempts.
    */

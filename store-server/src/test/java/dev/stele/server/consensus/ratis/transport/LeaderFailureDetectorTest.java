@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ratis.transport.TransportThreads.HostPort;
 import dev.stele.server.port.Network;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.testing.FreePorts;
@@ -19,7 +20,6 @@ import java.net.SocketException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -196,7 +196,7 @@ final class LeaderFailureDetectorTest {
             Ticker.SYSTEM,
             electionTimeout,
             electionTimeout.multipliedBy(2),
-            Map.of());
+            peer -> new NodeAddress("", "", peer.getAddress()));
     RaftServer server = server(id);
     RaftTransport transport = new RaftTransport(setup, server, server::requestVote);
     open.add(transport);

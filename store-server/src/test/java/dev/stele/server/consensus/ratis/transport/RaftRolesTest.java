@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.port.Network;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.testing.FreePorts;
@@ -14,7 +15,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.Parameters;
@@ -126,7 +126,7 @@ final class RaftRolesTest {
             Ticker.SYSTEM,
             Duration.ofMillis(150),
             Duration.ofMillis(300),
-            Map.of()));
+            peer -> new NodeAddress("", "", peer.getAddress())));
     RaftPeer self =
         RaftPeer.newBuilder()
             .setId(LEARNER)

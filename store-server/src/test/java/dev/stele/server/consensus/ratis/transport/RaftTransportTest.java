@@ -12,6 +12,7 @@ import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.TransportSettings.SnapshotInstalls;
 import dev.stele.server.consensus.ratis.transport.TransportThreads.HostPort;
 import dev.stele.server.port.Network;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.testing.FreePorts;
@@ -584,7 +585,9 @@ final class RaftTransportTest {
             Ticker.SYSTEM,
             Duration.ofMillis(300),
             electionTimeoutMax,
-            settled);
+            peer ->
+                new NodeAddress(
+                    "", "", settled.getOrDefault(peer.getId().toString(), peer.getAddress())));
     RaftServer server = server();
     RaftTransport transport = new RaftTransport(setup, server, server::requestVote);
     open.add(transport);

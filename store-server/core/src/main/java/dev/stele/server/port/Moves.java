@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.port;
+
+/** Answers peers that may have changed their addresses. Any thread; no method blocks. */
+public interface Moves {
+  /** The addresses in this node's own settings. */
+  NodeAddress configured();
+
+  /** The index of the last entry in this node's log or snapshot; -1 if it has none. */
+  long lastIndex();
+
+  /** The highest index that this incarnation is known to have committed; -1 if there is none. */
+  long committedBy(String raftId);
+
+  /**
+   * A member runs at other addresses than its log has. The leader checks and records them.
+   *
+   * @param edited whether the member's own settings have changed, so that those of its peers may be
+   *     outdated
+   */
+  void announced(NodeAddress node, boolean edited);
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus;
+
+import dev.stele.proto.peer.v1.BelongingRequest;
+import dev.stele.proto.peer.v1.BelongingResponse;
+import dev.stele.proto.peer.v1.PeerAddress;
+import dev.stele.server.consensus.ratis.ClusterConfiguration;
+import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.lifecycle.MembershipPlan.Situation;
+import dev.stele.server.lifecycle.MoveRules;
+import dev.stele.server.lifecycle.MoveRules.Instance;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.Moves;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.RaftIds;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * At the leader: checks the new addresses that a member announces, and writes them to the log. The
+ * member repeats its announcement until then, so the next leader continues.
+ */
+final class MoveRecorder implements Moves {
+  private static final Logger LOG = LoggerFactory.getLogger(MoveRecorder.class);
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
+
+  private final MembershipParts parts;
+  private final ClusterConfiguration cluster;
+  private final MembershipChanges changes;
+  private final Set<String> checking = ConcurrentHashMap.newKeySet();
+
+  /** The last objection to each member, so that it is logged once. Belongs to the thread. */
+  private final Map<String, String> objections = new HashMap<>();
+
+  MoveRecorder(MembershipParts parts, MembershipChanges changes) {
+    this.parts = parts;
+    this.cluster = parts.raft().cluster();
+    this.changes = changes;
+  }
+
+  @Override
+  public NodeAddress configured() {
+    return parts.settings().self();
+  }
+
+  @Override
+  public long lastIndex() {
+    return cluster.lastIndex();
+  }
+
+  @Override
+  public long committedBy(String raftId) {
+    return cluster.raftIds().contains(raftId)
+        ? parts.raft().peerCommits().getOrDefault(RaftIds.node(raftId), -1L)
+        : -1;
+  }
+
+  @Override
+  public void announced(NodeAddress node, boolean edited) {
+    Optional<NodeAddress> old = cluster.address(node.id());
+    if (old.isEmpty() || !isWanted(node) || !checking.add(node.id())) {
+      return;
+    }
+    // Read first, because a member that the leader already reaches keeps committing.
+    long committed = committedBy(cluster.raftId(node.id()));
+    CompletableFuture<Void> unused =
+        ask(node)
+            .thenAcceptBothAsync(
+                ask(old.get()),
+                (atNew, atOld) -> {
+                  if (isWanted(node) && cluster.address(node.id()).equals(old)) {
+                    decide(node, edited, objection(node, atNew, atOld, committed));
+                  }
+                },
+                parts.thread())
+            .whenComplete((done, closed) -> checking.remove(node.id()));
+  }
+
+  private boolean isWanted(NodeAddress node) {
+    return parts.raft().view().leaderReady()
+        && parts.raft().meta().featureLevel() >= FeatureLevels.MEMBER_UPDATES
+        && !cluster.logged(node.id()).equals(Optional.of(node));
+  }
+
+  private Optional<String> objection(
+      NodeAddress node, Optional<Instance> atNew, Optional<Instance> atOld, long committed) {
+    if (cluster.nodes().equals(List.of(node))) {
+      // The only member may have no address that it can call.
+      return Optional.empty();
+    }
+    if (atNew.filter(it -> it.address().equals(node)).isEmpty()) {
+      return Optional.of("it does not respond there. Check its cluster.nodes and the firewall");
+    }
+    Situation now = parts.view().situation();
+    return MoveRules.objection(atNew.get(), atOld, committed, now)
+        .or(() -> JoinCheck.raftListens(node).map(Membership.Refused::message));
+  }
+
+  private void decide(NodeAddress node, boolean edited, Optional<String> objection) {
+    objections.keySet().removeIf(id -> !cluster.members().lists(id));
+    if (objection.isEmpty()) {
+      objections.remove(node.id());
+      changes.readdress(node, edited);
+    } else if (!objection.get().equals(objections.put(node.id(), objection.get()))) {
+      LOG.atWarn()
+          .addKeyValue("node", parts.settings().selfId())
+          .log("cannot move {} to {}: {}", node.id(), node.api(), objection.get());
+    }
+  }
+
+  private CompletableFuture<Optional<Instance>> ask(NodeAddress node) {
+    long deadlineNanos = parts.ticker().nanos() + ASK_TIMEOUT.toNanos();
+    // A malformed address fails the future too.
+    return CompletableFuture.completedFuture(node)
+        .thenCompose(
+            at -> parts.channels().configuration(at, BelongingRequest.newBuilder(), deadlineNanos))
+        .handle(
+            (answer, failure) ->
+                Optional.ofNullable(answer)
+                    .filter(it -> !it.getAvoidsRaft() && OwnPlace.isSameHistory(parts.raft(), it))
+                    .map(MoveRecorder::instance));
+  }
+
+  static Instance instance(BelongingResponse answer) {
+    return new Instance(
+        RaftIds.of(answer.getMember(), answer.getIncarnation()),
+        decode(answer.getAddress()),
+        answer.getLastIndex());
+  }
+
+  static NodeAddress decode(PeerAddress node) {
+    return new NodeAddress(node.getId(), node.getApi(), node.getRaft());
+  }
+}
