@@ -5,7 +5,7 @@ import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.SetAside;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
-import dev.stele.server.common.Marker;
+import dev.stele.server.lifecycle.Founding;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -118,16 +118,11 @@ public final class SteleNode implements AutoCloseable {
     observers.forEach(observer -> observer.accept(server));
   }
 
-  /**
-   * Every start writes the marker. Without it, or with that of a start on an unmounted volume, the
-   * node could form a new cluster, unless it has set its data aside to rejoin.
-   */
   private void requireData() throws IOException {
     boolean mayFound = !config.cluster().join() && !config.relay().isOn();
     Path data = config.node().dataDir();
-    boolean lost =
-        !Marker.NODE.exists(data) || (server.revision() > 0 && DataDirectory.isUndecided(data));
-    if (mayFound && lost && !isRejoining(data)) {
+    if (Founding.risksEmptyCluster(
+        mayFound, DataDirectory.belonging(data), server.revision() > 0, isRejoining(data))) {
       throw new IllegalStateException(
           data
               + " has lost its data, and the node could form a new, empty cluster. Mount its volume,"

@@ -158,11 +158,9 @@ public final class DataDirectory implements AutoCloseable {
         && SetAside.list(directory).isEmpty();
   }
 
-  /** Whether a node has started on this directory, and may still form a cluster on it. */
-  public static boolean isUndecided(Path directory) throws IOException {
-    return DataMarker.read(directory)
-        .filter(it -> it.belonging() == Belonging.UNDECIDED)
-        .isPresent();
+  /** Empty if no node has started on this directory. */
+  public static Optional<Belonging> belonging(Path directory) throws IOException {
+    return DataMarker.read(directory).map(DataMarker::belonging);
   }
 
   /**
