@@ -19,6 +19,11 @@ public final class ReleaseBuilds {
     return build();
   }
 
+  /** The script that starts the release of {@code commit}. */
+  public static Path script(String commit) {
+    return build(commit);
+  }
+
   public static Launcher of(String commit) {
     return new Launcher(build(commit));
   }
