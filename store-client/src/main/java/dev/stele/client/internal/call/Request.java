@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The state changes only inside {@link #execute}.
  */
-final class Request<Q, A, R> extends ClientFuture<R> {
+final class Request<Q, A, R> extends ResponseFuture<R> {
   /**
    * The minimum time needed for a retry: this, or a tenth of the request timeout. With less time
    * left, a retry could only replace the cause of the last failure with a timeout.
@@ -255,10 +255,10 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
     end();
     rpcCall.timing().answered(attempt.startedNanos());
-    callbacks.execute(() -> read(endpoint, header, message));
+    completeWith(() -> read(endpoint, header, message), callbacks);
   }
 
-  /** Decodes the response. Runs on the callback executor, because the codec may be user code. */
+  /** Decodes the response. Never runs on the event loop, because the codec may be user code. */
   private void read(EndpointConnection endpoint, ResponseHeader header, A message) {
     R answer;
     try {

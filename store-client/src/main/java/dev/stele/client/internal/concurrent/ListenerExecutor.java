@@ -44,6 +44,7 @@ public final class ListenerExecutor implements Executor {
 
   private final AtomicBoolean polling = new AtomicBoolean();
   private final AtomicInteger number = new AtomicInteger();
+  private final AtomicInteger unfinished = new AtomicInteger();
   private final Executor later;
   private final String name;
   private final int fewest;
@@ -85,7 +86,13 @@ public final class ListenerExecutor implements Executor {
     this.most = most;
     this.later = later;
     this.pool =
-        new ThreadPoolExecutor(fewest, most, IDLE_SECONDS, TimeUnit.SECONDS, waiting, this::thread);
+        new ThreadPoolExecutor(
+            fewest, most, IDLE_SECONDS, TimeUnit.SECONDS, waiting, this::thread) {
+          @Override
+          protected void afterExecute(Runnable task, @Nullable Throwable thrown) {
+            unfinished.decrementAndGet();
+          }
+        };
     pool.allowCoreThreadTimeOut(true);
   }
 
@@ -101,8 +108,10 @@ public final class ListenerExecutor implements Executor {
 
   @Override
   public void execute(Runnable task) {
+    // A lone task waits behind no other, so it needs no check.
+    boolean alone = unfinished.incrementAndGet() == 1;
     pool.execute(task);
-    if (!waiting.isEmpty()) {
+    if (!alone && !waiting.isEmpty()) {
       keepPolling(null);
     }
   }

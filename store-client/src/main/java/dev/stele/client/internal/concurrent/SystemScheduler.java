@@ -9,6 +9,7 @@ import java.util.concurrent.Delayed;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 
 /**
@@ -42,6 +43,9 @@ public final class SystemScheduler implements Scheduler {
   private final AtomicLong numbers = new AtomicLong();
   private final Thread thread;
   private volatile boolean closed;
+
+  /** Set before the thread checks for timers. Without any, it sleeps until the next is added. */
+  private volatile boolean idle;
 
   /**
    * Starts no thread yet.
@@ -86,6 +90,8 @@ public final class SystemScheduler implements Scheduler {
     timers.add(new Timer(clock, dueNanos, number, task));
     if (number == 0) {
       thread.start();
+    } else if (idle) {
+      LockSupport.unpark(thread);
     }
   }
 
@@ -101,6 +107,13 @@ public final class SystemScheduler implements Scheduler {
   private void runTimers() {
     while (!closed) {
       try {
+        idle = true;
+        if (timers.isEmpty()) {
+          LockSupport.park(this);
+          boolean unused = Thread.interrupted();
+          continue;
+        }
+        idle = false;
         long pollMillis = Math.max(POLL_MILLIS, POLL_MILLIS_PER_THREAD * THREADS.get());
         Timer due = timers.poll(pollMillis, TimeUnit.MILLISECONDS);
         if (due != null && !closed) {

@@ -187,7 +187,7 @@ public final class CallPipeline {
   }
 
   /** Runs {@code task} on the transport thread, or on this one if that has ended. */
-  private void onLoop(Runnable task) {
+  void onLoop(Runnable task) {
     try {
       loop.execute(task);
     } catch (RejectedExecutionException e) {

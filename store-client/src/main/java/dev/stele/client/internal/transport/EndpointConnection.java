@@ -174,7 +174,7 @@ public final class EndpointConnection {
       there.together.send(call, scheduler.nanoTime() + timeoutNanos);
     } else {
       EndpointConnection carrier = call.waits() ? reserveWait(MAX_OVERFLOW_CONNECTIONS) : this;
-      call.single = carrier.new SingleCall<>(call).start(timeoutNanos);
+      call.cancelSingle = carrier.new SingleCall<>(call).start(timeoutNanos);
     }
     // Set this last: sending on a cancelled gRPC call throws. The code that cancels a request
     // checks again after this.
@@ -206,10 +206,10 @@ public final class EndpointConnection {
     if (!call.started) {
       return;
     }
-    ClientCall<?, ?> single = call.single;
+    Runnable single = call.cancelSingle;
     CallPipeline pipeline = call.pipeline;
     if (single != null) {
-      single.cancel("cancelled by the caller", null);
+      single.run();
     } else if (pipeline != null) {
       pipeline.cancel(call);
     }
@@ -408,20 +408,31 @@ public final class EndpointConnection {
       this.call = call;
     }
 
-    ClientCall<Q, A> start(long timeoutNanos) {
+    /** Returns the action that cancels the call. */
+    Runnable start(long timeoutNanos) {
+      Open there = open();
       CallOptions options =
           CallOptions.DEFAULT
               .withDeadlineAfter(timeoutNanos, TimeUnit.NANOSECONDS)
-              .withStreamTracerFactory(open().stalls);
+              .withStreamTracerFactory(there.stalls);
       if (call.changes) {
         options = options.withStreamTracerFactory(new SentTracerFactory());
       }
-      ClientCall<Q, A> started = newCall(call.method, options);
-      started.start(this, new Metadata());
-      started.request(2);
-      started.sendMessage(call.request);
-      started.halfClose();
-      return started;
+      ClientCall<Q, A> created = newCall(there.channel, call.method, options);
+      // From another thread, each step of the call would wake the event loop.
+      there.together.onLoop(() -> send(created));
+      return () -> there.together.onLoop(() -> created.cancel("cancelled by the caller", null));
+    }
+
+    private void send(ClientCall<Q, A> created) {
+      try {
+        created.start(this, new Metadata());
+        created.request(2);
+        created.sendMessage(call.request);
+        created.halfClose();
+      } catch (RuntimeException | Error e) {
+        call.threw(e);
+      }
     }
 
     @Override

@@ -7,7 +7,6 @@ import dev.stele.proto.v1.PipelineAnswer.OutcomeCase;
 import dev.stele.proto.v1.PipelineCall;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
-import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -28,7 +27,7 @@ public abstract class OutgoingCall<Q, A> {
   private final String endpoint;
 
   // Set by the endpoint's connection before `started`, which publishes it to other threads.
-  @Nullable ClientCall<Q, A> single;
+  @Nullable Runnable cancelSingle;
   @Nullable CallPipeline pipeline;
   volatile boolean started;
 
