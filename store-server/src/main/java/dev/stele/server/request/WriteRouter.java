@@ -235,8 +235,7 @@ public final class WriteRouter {
       switch (next) {
         case CHECKING -> check();
         case RECHECKING -> onFreshStore(this::check);
-        case DEDUPLICATING ->
-            onFreshStore(() -> enter(wasDecided() ? State.PROPOSING : State.GATED));
+        case DEDUPLICATING -> deduplicate();
         case GATED -> await(gate.orElseThrow());
         case PROPOSING -> propose();
       }
@@ -317,6 +316,20 @@ public final class WriteRouter {
         enter(State.PROPOSING);
       } else {
         enter(command instanceof IdempotentWrite ? State.DEDUPLICATING : State.GATED);
+      }
+    }
+
+    /**
+     * A leader that has applied all of its commits needs no quorum check for this. If it was
+     * deposed, its gate sends the write to the next leader.
+     */
+    private void deduplicate() {
+      Runnable lookUp = () -> enter(wasDecided() ? State.PROPOSING : State.GATED);
+      Leadership.Standing standing = context.leadership().standing();
+      if (standing.ready() && context.store().applied().index() >= standing.commitIndex()) {
+        on(readers, lookUp);
+      } else {
+        onFreshStore(lookUp);
       }
     }
 
