@@ -4,7 +4,6 @@ package dev.stele.server.api;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
 import dev.stele.server.diagnostics.EtcdHealthPage;
-import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.peer.ClusterAlarms;
 import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.peer.PeerProbe;
@@ -54,12 +53,11 @@ public final class ApiServer implements AutoCloseable {
    */
   private static final Duration LAST_ANSWERS = Duration.ofMillis(500);
 
-  private static final Duration HEALTH_EVERY = Duration.ofMillis(500);
+  private static final Duration HEALTH_EVERY = Duration.ofMillis(400);
 
   private static final Duration WATCHERS_SWEEP_EVERY = Duration.ofSeconds(1);
   private static final Duration DIAGNOSTICS_EVERY = Duration.ofSeconds(1);
   private static final Duration REVOCATIONS_SWEEP_EVERY = Duration.ofMillis(200);
-  private static final Duration KEEP_ALIVES_SWEEP_EVERY = Duration.ofMillis(100);
 
   final Revocations revocations;
   private final ApiSettings settings;
@@ -117,11 +115,12 @@ public final class ApiServer implements AutoCloseable {
         new PeriodicTasks()
             .every(REVOCATIONS_SWEEP_EVERY, revocations::sweep)
             .every(HEALTH_EVERY, this::showHealth)
-            .every(MemoryBudget.SWEEP_INTERVAL, requests::sweepMemory)
+            .often(requests.memory()::isContended, requests::sweepMemory)
+            .every(PeriodicTasks.TICK, requests.quota()::updateAlarm)
             .every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()))
             .every(DIAGNOSTICS_EVERY, services.diagnostics::tick)
             .every(DIAGNOSTICS_EVERY, services.relays::retainLog)
-            .every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep)
+            .often(services.keepAlives::hasStreams, services.keepAlives::sweep)
             .every(PeerMonitor.TICK, peers::tick)
             .every(PeerMonitor.TICK, () -> probeLeader(context))
             .start(loops.timer());

@@ -7,41 +7,71 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Runs periodic tasks from one timer. With a timer each, they would wake the thread in turn. */
 final class PeriodicTasks {
-  static final Duration TICK = Duration.ofMillis(100);
+  static final Duration TICK = Duration.ofMillis(200);
 
   private static final Logger LOG = LoggerFactory.getLogger(PeriodicTasks.class);
 
   private final List<Task> tasks = new ArrayList<>();
   private long ticks;
 
-  private record Task(long period, Runnable work) {}
+  private record Task(long period, BooleanSupplier isBusy, Runnable work) {}
 
   /** Call this before {@link #start}. The period is rounded down to whole ticks. */
   PeriodicTasks every(Duration period, Runnable work) {
-    tasks.add(new Task(Math.max(1, period.dividedBy(TICK)), work));
+    tasks.add(new Task(Math.max(1, period.dividedBy(TICK)), () -> false, work));
+    return this;
+  }
+
+  /** Runs {@code work} at each tick, and also halfway to the next one if {@code isBusy}. */
+  PeriodicTasks often(BooleanSupplier isBusy, Runnable work) {
+    tasks.add(new Task(1, isBusy, work));
     return this;
   }
 
   /** Runs each task now, and then periodically until the returned future is cancelled. */
   ScheduledFuture<?> start(ScheduledExecutorService timer) {
-    return WorkerThread.repeat(timer, Duration.ZERO, TICK, this::tick);
+    return WorkerThread.repeat(
+        timer,
+        Duration.ZERO,
+        TICK,
+        () -> {
+          tick();
+          scheduleBusy(timer);
+        });
   }
 
   void tick() {
     for (Task task : tasks) {
-      try {
-        if (ticks % task.period() == 0) {
-          task.work().run();
-        }
-      } catch (RuntimeException e) {
-        LOG.error("a periodic task of the API server failed, and will run again", e);
+      if (ticks % task.period() == 0) {
+        run(task);
       }
     }
     ticks++;
+  }
+
+  private void scheduleBusy(ScheduledExecutorService timer) {
+    for (Task task : tasks) {
+      if (task.isBusy().getAsBoolean()) {
+        ScheduledFuture<?> unused =
+            timer.schedule(() -> run(task), TICK.toNanos() / 2, TimeUnit.NANOSECONDS);
+      }
+    }
+  }
+
+  private static void run(Task task) {
+    try {
+      task.work().run();
+    } catch (RuntimeException e) {
+      LOG.error("a periodic task of the API server failed, and will run again", e);
+    } catch (Error e) {
+      WorkerThread.report(e);
+    }
   }
 }

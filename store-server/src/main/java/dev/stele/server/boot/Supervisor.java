@@ -3,6 +3,9 @@ package dev.stele.server.boot;
 
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import dev.stele.server.port.FaultPolicy;
+import java.lang.ref.Reference;
+import java.lang.ref.ReferenceQueue;
+import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
@@ -40,7 +43,11 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
   private @Nullable NodeFault fault;
   private boolean logged;
 
-  private volatile @Nullable Thread thread;
+  private final ReferenceQueue<Object> signals = new ReferenceQueue<>();
+
+  /** Ends the wait for a collection. */
+  private final Reference<Object> stop = new WeakReference<>(this, signals);
+
   private volatile boolean dismissed;
 
   @SuppressWarnings("UnusedVariable") // Only their allocation matters.
@@ -61,9 +68,7 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
    */
   void start(NodeThreads threads, Runnable stopNode) {
     reserve = new byte[RESERVE_BYTES];
-    Thread own = threads.newThread("stele-supervisor-" + nodeId, () -> run(stopNode));
-    thread = own;
-    own.start();
+    threads.newThread("stele-supervisor-" + nodeId, () -> run(stopNode)).start();
   }
 
   @Override
@@ -81,7 +86,7 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
       failed = what;
       died = dead;
       cause = thrown;
-      LockSupport.unpark(thread);
+      stop.enqueue();
     }
   }
 
@@ -105,15 +110,15 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
   /** Ends the supervision of a node that is stopping. Faults are still recorded. */
   void dismiss() {
     dismissed = true;
-    LockSupport.unpark(thread);
+    stop.enqueue();
   }
 
   private void run(Runnable stopNode) {
     while (cause == null && !dismissed) {
       try {
-        pause();
-        // Libraries swallow an OutOfMemoryError in many places, and are broken afterwards.
-        probe = new byte[PROBE_BYTES];
+        probeAndAwaitCollection();
+      } catch (InterruptedException e) {
+        // Only a fault or a dismissal ends the supervision.
       } catch (Error e) {
         uncaughtException(Thread.currentThread(), e);
       }
@@ -142,6 +147,23 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
       }
     }
     reserve = null;
+  }
+
+  /**
+   * Libraries swallow an OutOfMemoryError in many places, and are broken afterwards. A garbage
+   * collection precedes that error, so the heap needs a probe only after one.
+   */
+  private void probeAndAwaitCollection() throws InterruptedException {
+    Reference<Object> collected = new WeakReference<>(new Object(), signals);
+    probe = new byte[PROBE_BYTES];
+    try {
+      Reference<?> unused = signals.remove();
+    } finally {
+      Reference.reachabilityFence(collected);
+    }
+    if (cause == null && !dismissed) {
+      Reference<?> unused = signals.remove(POLL_NANOS / 1_000_000);
+    }
   }
 
   private static void pause() {

@@ -59,6 +59,10 @@ public final class ChangeQueue implements ChangeListener {
     return maxChanges;
   }
 
+  public boolean isEmpty() {
+    return waiting.isEmpty();
+  }
+
   /** The most bytes that the queue keeps. */
   public long maxBytes() {
     return maxBytes;

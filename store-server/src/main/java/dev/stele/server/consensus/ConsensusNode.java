@@ -484,6 +484,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
       }
       membership.maintain();
       raft.maintain();
+      health.wakeIfNeeded();
       wallClock.maintain(raft.leadership().standing());
       if (overloaded.getAsBoolean()) {
         raft.electionTimeouts().overloaded();
@@ -510,6 +511,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
 
   private long copyNeeded(InstallRequest need) {
     downloader.needed(need);
+    health.wakeIfNeeded();
     return downloader.steps();
   }
 

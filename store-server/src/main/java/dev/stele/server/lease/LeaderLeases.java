@@ -286,6 +286,15 @@ final class LeaderLeases {
     return timings.scanNanos() - (time.ticks() - scannedTicks);
   }
 
+  /** With leases, the scans must continue: their gaps reveal pauses of the process. */
+  boolean sleepIfIdle() {
+    boolean idle = leases.size() == 0 && queues.isEmpty() && leaseRenewals.isIdle();
+    if (idle) {
+      time.sleep();
+    }
+    return idle;
+  }
+
   private void scan(long now) {
     noteStall();
     leaseRenewals.scan();

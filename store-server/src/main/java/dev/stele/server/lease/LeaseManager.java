@@ -61,6 +61,9 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
    */
   private static final long LONGEST_WAITED_NANOS = Duration.ofDays(1).toNanos();
 
+  /** How often a thread without timers checks the leadership, in addition to being notified. */
+  private static final long IDLE_NANOS = Duration.ofSeconds(1).toNanos();
+
   private static final Renewal TOO_MANY =
       new Renewal.NotConfirmed(Reason.OVERLOADED, "too many lease renewals are queued");
 
@@ -79,6 +82,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   private final Object turn = new Object();
 
   private volatile boolean ended;
+  private volatile boolean idle;
 
   /**
    * What the leases need from the rest of the node.
@@ -111,7 +115,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
             LeaseTimings.STANDARD,
             metrics);
     thread = new WorkerThread("stele-leases", this::work, this::failed, "the lease manager failed");
-    setup.feed().open(thread::wake);
+    setup.feed().open(this::leasesChanged);
+    setup.leadership().onElected(thread::wake);
   }
 
   /**
@@ -207,9 +212,18 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     }
   }
 
+  /** A follower only discards changes, so it lets them accumulate for a scan interval. */
+  private void leasesChanged() {
+    if (idle || setup.leadership().role() == Leadership.Role.LEADER) {
+      thread.wake();
+    }
+  }
+
   private long work() {
+    boolean quiet = setup.feed().isEmpty();
     step();
-    return lessor.restNanos();
+    idle = quiet && lessor.sleepIfIdle();
+    return idle ? IDLE_NANOS : lessor.restNanos();
   }
 
   private void failed(String what, Throwable cause) {

@@ -99,6 +99,10 @@ final class LeaseRenewals {
     inRound.takeLate(time.ticks()).forEach(late -> effects.answer(late, notConfirmed));
   }
 
+  boolean isIdle() {
+    return !inFlight && !resting && waiting.isEmpty();
+  }
+
   /** Completes all pending renewals with {@code answer}. */
   void end(Renewal answer) {
     waiting.takeAll().forEach(renewal -> effects.answer(renewal, answer));

@@ -14,6 +14,7 @@ final class LeaseTime {
   private final Ticker ticker;
   private final LeaseTimings timings;
   private long readNanos;
+  private boolean asleep;
   private volatile long givenBackNanos;
 
   LeaseTime(Ticker ticker, LeaseTimings timings) {
@@ -30,10 +31,16 @@ final class LeaseTime {
     long ticks = ticker.nanos();
     long gap = ticks - readNanos;
     readNanos = ticks;
-    if (gap > timings.stallNanos()) {
+    if (gap > timings.stallNanos() && !asleep) {
       giveBack(gap - timings.scanNanos());
     }
+    asleep = false;
     return ticks - givenBackNanos;
+  }
+
+  /** The gap until the next reading is no pause. Nothing may be timed meanwhile. */
+  void sleep() {
+    asleep = true;
   }
 
   @SuppressWarnings("NonAtomicVolatileUpdate") // by one thread

@@ -112,6 +112,10 @@ final class LeaseWaitQueues {
     byDeadline.clear();
   }
 
+  boolean isEmpty() {
+    return byDeadline.isEmpty();
+  }
+
   /** The number of callers that wait for {@code name}. Any thread. */
   int length(String name) {
     WaitQueue queue = queues.get(name);

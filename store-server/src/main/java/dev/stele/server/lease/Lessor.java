@@ -151,6 +151,11 @@ public final class Lessor {
     return leaderLeases.map(LeaderLeases::restNanos).orElse(timings.scanNanos());
   }
 
+  /** Whether nothing is timed. If so, no {@link #tick} is needed before the next event. */
+  boolean sleepIfIdle() {
+    return leaderLeases.map(LeaderLeases::sleepIfIdle).orElse(true);
+  }
+
   /** Stops the lease timers. All waiting callers get a response, and so do all later ones. */
   void close() {
     closed = true;

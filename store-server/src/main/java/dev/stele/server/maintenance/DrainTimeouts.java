@@ -54,6 +54,7 @@ final class DrainTimeouts implements LeaderTask {
   private final Ticker ticker;
   private final Runnable wake;
   private final TaskMeters meters;
+  private Runnable onChange = () -> {};
   private volatile Optional<DrainCount> count = Optional.empty();
 
   /**
@@ -77,6 +78,11 @@ final class DrainTimeouts implements LeaderTask {
         .register(registry);
   }
 
+  /** Runs {@code listener} when claims change at the leader. Call it before the first round. */
+  void onChange(Runnable listener) {
+    onChange = listener;
+  }
+
   @Override
   public TaskMeters meters() {
     return meters;
@@ -90,7 +96,7 @@ final class DrainTimeouts implements LeaderTask {
     }
     if (count.isEmpty() && term.isPresent()) {
       // Open the queue before the first claim is read, so that no later change is missed.
-      feed.open(() -> {});
+      feed.open(onChange);
       count = Optional.of(new DrainCount(term.getAsLong(), feed, log, store, ticker, meters, wake));
     }
     return count.map(DrainCount::step).orElse(Step.NONE);

@@ -39,6 +39,9 @@ public final class LeaderTasks implements AutoCloseable {
   /** The time between two rounds if nothing is urgent. */
   static final Duration REST = Duration.ofMillis(100);
 
+  /** The time between two rounds while no drain is timed and no task has done anything. */
+  static final Duration IDLE = Duration.ofSeconds(1);
+
   /**
    * The time between two rounds while a task has more to do, so that the thread uses only part of a
    * CPU.
@@ -48,6 +51,9 @@ public final class LeaderTasks implements AutoCloseable {
   private final Setup setup;
   private final List<LeaderTask> tasks;
   private final WorkerThread thread;
+  private final DrainTimeouts drains;
+  private volatile boolean idle;
+  private boolean worked;
   private volatile BooleanSupplier diskIsLow = () -> false;
   private volatile LongSupplier oldestListed = () -> Long.MAX_VALUE;
 
@@ -74,13 +80,15 @@ public final class LeaderTasks implements AutoCloseable {
     thread =
         new WorkerThread(
             "stele-janitor",
-            () -> (round() ? BREATH : REST).toNanos(),
+            this::step,
             setup.faults(),
             "background maintenance on the leader failed");
     CommandLog log = setup.log();
     StateStore store = setup.store();
     Ticker ticker = setup.ticker();
     MeterRegistry meters = setup.meters();
+    drains = new DrainTimeouts(setup.drains(), log, store, ticker, meters, thread::wake);
+    drains.onChange(this::wakeIfIdle);
     tasks =
         List.of(
             new AutoCompactor(
@@ -93,7 +101,7 @@ public final class LeaderTasks implements AutoCloseable {
                 ticker,
                 meters),
             new SessionExpiry(log, store, ticker, meters),
-            new DrainTimeouts(setup.drains(), log, store, ticker, meters, thread::wake));
+            drains);
   }
 
   /**
@@ -102,6 +110,7 @@ public final class LeaderTasks implements AutoCloseable {
    */
   public static LeaderTasks start(Setup setup) {
     LeaderTasks leaderTasks = new LeaderTasks(setup);
+    setup.leadership().onElected(leaderTasks.thread::wake);
     leaderTasks.thread.start();
     return leaderTasks;
   }
@@ -118,6 +127,23 @@ public final class LeaderTasks implements AutoCloseable {
     oldestListed = oldestRevision;
   }
 
+  private long step() {
+    idle = false;
+    worked = !setup.drains().isEmpty();
+    if (round()) {
+      return BREATH.toNanos();
+    }
+    idle = !worked && drains.counted() == 0;
+    return (idle && setup.drains().isEmpty() ? IDLE : REST).toNanos();
+  }
+
+  /** While claims keep changing, the thread takes them in rounds. */
+  private void wakeIfIdle() {
+    if (idle) {
+      thread.wake();
+    }
+  }
+
   /** Lets every task take a step. Returns whether one of them has more to do. */
   boolean round() {
     Standing standing = setup.leadership().standing();
@@ -128,6 +154,7 @@ public final class LeaderTasks implements AutoCloseable {
       long began = setup.ticker().nanos();
       LeaderTask.Step step = task.maintain(term);
       if (step != LeaderTask.Step.NONE) {
+        worked = true;
         task.meters().stepped(setup.ticker().nanos() - began);
       }
       more |= step == LeaderTask.Step.MORE;

@@ -158,7 +158,7 @@ public final class MemoryMonitor {
         .register(meters);
   }
 
-  /** One thread calls it every {@link MemoryBudget#SWEEP_INTERVAL}. */
+  /** One thread calls it several times a second. */
   public void check() {
     MemoryUsage old = lastCollection.get();
     if (old.getUsed() != liveBytes) {

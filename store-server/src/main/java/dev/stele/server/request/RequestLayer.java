@@ -35,8 +35,6 @@ public final class RequestLayer implements AutoCloseable {
   /** This many callers can run long scans without waiting for each other. */
   private static final int LONG_READERS = 3;
 
-  private static final Duration QUOTA_EVERY = Duration.ofMillis(250);
-
   private final ServerContext context;
   private final ThreadPoolExecutor readers;
   private final ThreadPoolExecutor pageReaders;
@@ -82,8 +80,7 @@ public final class RequestLayer implements AutoCloseable {
     Gauge.builder("stele.store.limit.bytes", quota, StoreQuota::bytes)
         .description("Maximum total size of all keys and bodies")
         .register(context.meters());
-    ScheduledFuture<?> unusedUpdates =
-        WorkerThread.repeat(timer, Duration.ZERO, QUOTA_EVERY, quota::updateAlarm);
+
     WriteAdmission admission =
         new WriteAdmission(context.store(), context.ticker(), disks, quota, heap.cache());
     monitor.track("caches", "schemas", admission::schemaBytes);
@@ -151,7 +148,7 @@ public final class RequestLayer implements AutoCloseable {
     return monitor;
   }
 
-  /** One thread calls it every {@link MemoryBudget#SWEEP_INTERVAL}. */
+  /** One thread calls it several times a second. */
   public void sweepMemory() {
     monitor.check();
     memory.sweep();

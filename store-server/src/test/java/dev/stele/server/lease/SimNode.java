@@ -303,7 +303,7 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
       wake();
     }
     long set = ++timer;
-    if (leads) {
+    if (leads && !lessor.sleepIfIdle()) {
       long rest = Math.max(0, lessor.restNanos()) + world.between(0, 4);
       world.in(
           rest,

@@ -25,6 +25,12 @@ public interface Leadership {
     return Health.WELL;
   }
 
+  /**
+   * Runs {@code listener}, which must not block, when this node becomes a ready leader. It may also
+   * run at other times.
+   */
+  default void onElected(Runnable listener) {}
+
   /** This node's role in the cluster. */
   enum Role {
     LEADER,

@@ -85,6 +85,10 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     return stream;
   }
 
+  public boolean hasStreams() {
+    return !streams.isEmpty();
+  }
+
   /** Ends the streams if this node knows no leader. Call periodically. */
   public void sweep() {
     relay.sweep();

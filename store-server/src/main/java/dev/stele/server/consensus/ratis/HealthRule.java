@@ -81,6 +81,16 @@ final class HealthRule {
     slow = true;
   }
 
+  /** Whether further samples would change nothing while the log is idle. */
+  synchronized boolean isSettled(Standing standing, long appliedIndex) {
+    return health.problem().isEmpty()
+        && !slow
+        && logMillis + applyMillis + staleMillis + leaderlessMillis == 0
+        && standing.leader().isPresent()
+        && standing.commitIndex() <= appliedIndex
+        && standing.stateAgeMillis() <= STALE_MILLIS / 2;
+  }
+
   synchronized Health sample(Sample now) {
     long syncMillis = now.syncs().map(Health.Syncs::medianMillis).orElse(0L);
     // An operator who raised the election timeout expects long pauses.

@@ -22,10 +22,16 @@ final class LogActivity {
   private final AtomicLong syncs = new AtomicLong();
   private final AtomicLong tasks = new AtomicLong();
   private volatile long task = IDLE;
+  private volatile Runnable onTask = () -> {};
+
+  void onTask(Runnable listener) {
+    onTask = listener;
+  }
 
   /** A task has begun: a write with its sync, a segment change, a truncation or a purge. */
   void began() {
     task = tasks.incrementAndGet();
+    onTask.run();
   }
 
   void ended() {

@@ -9,8 +9,10 @@ import dev.stele.server.port.RaftIds;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -41,6 +43,7 @@ final class RaftStatus implements RaftView, Leadership {
   private final StateAge age;
   private final HealthRule health;
   private final Ticker ticker;
+  private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
   private volatile boolean started;
   private volatile Contact contact = new Contact(false, 0, 0);
   private volatile KnownVoters known = new KnownVoters(null, new Voters(Set.of(), Set.of()));
@@ -108,6 +111,15 @@ final class RaftStatus implements RaftView, Leadership {
         contactAgeMillis(role),
         committedIndex(),
         ready ? 0 : age.millis(ticker.nanos()));
+  }
+
+  @Override
+  public void onElected(Runnable listener) {
+    listeners.add(listener);
+  }
+
+  void leadershipChanged() {
+    listeners.forEach(Runnable::run);
   }
 
   @Override

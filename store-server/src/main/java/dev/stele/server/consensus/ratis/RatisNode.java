@@ -81,6 +81,7 @@ public final class RatisNode {
   private final LogActivity activity = new LogActivity();
   private final AppendedEntries appended = new AppendedEntries();
   private final HealthRule health = new HealthRule();
+  private final Runnable onLeadership;
   private final Resignation resignation;
   private final StoreStateMachine stateMachine;
   private final StateStore store;
@@ -133,7 +134,7 @@ public final class RatisNode {
     leaveTheProcessAlone();
     this.settings = settings;
     this.store = store;
-
+    this.onLeadership = onLeadership;
     this.groupId = RaftGroupId.valueOf(UUID.fromString(RaftDirectory.of(settings)));
     this.self = RaftPeerId.valueOf(identity.raftId());
     this.memberId = RaftGroupMemberId.valueOf(self, groupId).toString();
@@ -144,7 +145,7 @@ public final class RatisNode {
     this.history = historyGuard(lifecycle, ticker);
     this.stateMachine =
         new StoreStateMachine(
-            store, after, ticker, meters, faults, onLeadership, votes, appended, settings);
+            store, after, ticker, meters, faults, this::notifyRole, votes, appended, settings);
     PeerAddresses addresses = new PeerAddresses(settings.nodes(), settings.raftDirectory());
     StateAge age = new StateAge(stateMachine::getLastAppliedTermIndex);
     this.server =
@@ -224,6 +225,11 @@ public final class RatisNode {
         lifecycle,
         InstantSource.system(),
         ticker);
+  }
+
+  private void notifyRole() {
+    onLeadership.run();
+    status.leadershipChanged();
   }
 
   private RaftServer.Division division() {
@@ -391,8 +397,8 @@ public final class RatisNode {
   }
 
   /**
-   * Updates this node's health. One thread calls this every {@link #HEALTH_EVERY}. It waits neither
-   * for the disk nor for a lock of Ratis.
+   * Updates this node's health. One thread calls this every {@link #HEALTH_EVERY}, unless the node
+   * {@link #isIdle}. It waits neither for the disk nor for a lock of Ratis.
    */
   public Health checkHealth(boolean downloading) throws IOException {
     return health.sample(
@@ -404,6 +410,17 @@ public final class RatisNode {
             activity.syncs(),
             downloading,
             timeouts.maxRpcTimeoutMs()));
+  }
+
+  /** Whether the node is healthy, and has no work that could hang. Never blocks. */
+  public boolean isIdle() {
+    return activity.task() == LogActivity.IDLE
+        && health.isSettled(status.standing(), stateMachine.getLastAppliedTermIndex().getIndex());
+  }
+
+  /** Runs {@code listener}, which must not block, whenever a task of the log begins. */
+  public void onLogTask(Runnable listener) {
+    activity.onTask(listener);
   }
 
   /** Describes a damaged entry that was found in the log, until it is purged. Never blocks. */

@@ -16,10 +16,16 @@ import org.apache.ratis.util.AwaitForSignal;
  * 100 ms later.
  */
 public final class CommitSignal extends AwaitForSignal {
+  /** No signal is lost, so a thread without deferred commits needs its timeout less often. */
+  private static final int IDLE_TIMEOUTS = 10;
+
   private final Semaphore given = new Semaphore(0);
 
   private volatile BooleanSupplier mayDefer = () -> false;
   private volatile boolean deferred;
+
+  /** Whether the last wait timed out. The next one is too long to defer a commit to. */
+  private volatile boolean idle;
 
   private CommitSignal(Object name) {
     super(name);
@@ -55,7 +61,7 @@ public final class CommitSignal extends AwaitForSignal {
   public void signal() {
     // In this order, so that either this call or wakeIfDeferred wakes the thread.
     deferred = true;
-    if (!mayDefer.getAsBoolean()) {
+    if (!mayDefer.getAsBoolean() || idle) {
       wake();
     }
   }
@@ -75,7 +81,9 @@ public final class CommitSignal extends AwaitForSignal {
 
   @Override
   public boolean await(long time, TimeUnit unit) throws InterruptedException {
-    boolean signaled = given.tryAcquire(time, unit);
+    boolean signaled = given.tryAcquire(idle ? IDLE_TIMEOUTS * time : time, unit);
+    // A commit that was deferred before this is found by the thread's next check of the log.
+    idle = !signaled;
     // The thread checks the whole log next, so one signal covers several commits.
     given.drainPermits();
     return signaled;

@@ -83,6 +83,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   private volatile long laterTerm = -1;
   private volatile boolean installing;
+
+  /** Whether the thread sleeps until the next heartbeat. */
+  private volatile boolean resting;
+
   private volatile @Nullable IOException broken;
 
   /** Belongs to the appender's thread, like the next field. */
@@ -219,14 +223,30 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       while (isRunning()) {
         doWhatMayBlock();
         logEnd.accumulateAndGet(log.getNextIndex(), Math::max);
+        long millis = restMillis();
         schedulePump();
-        boolean unusedWoken = work.tryAcquire(tickMillis, TimeUnit.MILLISECONDS);
+        boolean unusedWoken = work.tryAcquire(millis, TimeUnit.MILLISECONDS);
         work.drainPermits();
       }
     } finally {
       conversation = null;
       begun.connection.onLoop(() -> begun.connection.unwatch(begun));
     }
+  }
+
+  private long restMillis() {
+    // Set first, so that either this check or the next response notices new entries.
+    resting = true;
+    if (!isCaughtUp()) {
+      resting = false;
+      return tickMillis;
+    }
+    long left = heartbeatMillis - getFollower().getLastRpcSendTime().elapsedTimeMs();
+    return (left > 0 ? left : heartbeatMillis) + tickMillis / 2;
+  }
+
+  private boolean isCaughtUp() {
+    return !installing && Math.min(match(), getFollower().getCommitIndex()) + 1 >= logEnd.get();
   }
 
   private OutboundConnection connection() throws InterruptedException {
@@ -449,6 +469,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     if (reply.hasServerReply()) {
       // Ratis's own reads wait for heartbeats. Tests use them to show why Stele does not.
       getLeaderState().onAppendEntriesReply(this, reply);
+    }
+    Conversation running = conversation;
+    if (resting && running != null && !running.pipeline.awaitsCommits() && !isCaughtUp()) {
+      // A stream of appends relies on the ticks for its last commit notice.
+      work.release();
     }
     schedulePump();
   }

@@ -32,4 +32,13 @@ final class CommitSignalTest {
 
     assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isTrue();
   }
+
+  @Test
+  void idleThreadIsWokenForACommitThatCouldWait() throws Exception {
+    CommitSignal signal = (CommitSignal) CommitSignal.named("test");
+    signal.deferWhile(() -> true);
+    assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isFalse();
+    signal.signal();
+    assertThat(signal.await(1, TimeUnit.NANOSECONDS)).isTrue();
+  }
 }
