@@ -17,7 +17,9 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.LeaseRequests.Turn;
 import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.ReadIndex;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.Optional;
@@ -247,5 +249,28 @@ final class LeaseWaitTest {
       left.cancel(true);
       await().until(waiting.turn()::isCancelled);
     }
+  }
+
+  @Test
+  void waitNeedsAQuorumCheckOnlyIfTheLeaderHasUnappliedCommits() throws Exception {
+    node.leases.holdsWaits = false;
+    node.gate =
+        new TestNode.OpenGate() {
+          @Override
+          public CompletableFuture<ReadIndex.Admission> linearizable(long deadlineNanos) {
+            return CompletableFuture.completedFuture(
+                new ReadIndex.Denied(Reason.NO_QUORUM, "no quorum"));
+          }
+        };
+    node.standing = leaderAt(node.store.applied().index());
+    assertThat(answer(waiting(patient("a", "me").setHeader(tagged(1)))).getToken()).isEqualTo(1);
+    node.standing = leaderAt(node.store.applied().index() + 1);
+    assertThat(refused(waiting(patient("b", "me").setHeader(tagged(2)))).reason())
+        .isEqualTo(Reason.NO_QUORUM);
+  }
+
+  private Standing leaderAt(long commitIndex) {
+    Standing now = node.standing;
+    return new Standing(now.role(), now.term(), now.leader(), true, 0, commitIndex);
   }
 }
