@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
+import org.jspecify.annotations.Nullable;
 
 /** Metrics of this node's role in the cluster and of its state. */
 final class ConsensusMetrics {
@@ -30,6 +31,7 @@ final class ConsensusMetrics {
   private final MultiGauge facts;
   private final MultiGauge factsLimit;
   private final MultiGauge lag;
+  private @Nullable StoreMeta refreshed;
   private final TenantMetrics tenants;
 
   ConsensusMetrics(
@@ -98,6 +100,16 @@ final class ConsensusMetrics {
    * appear twice, and the whole scrape would fail.
    */
   void refresh() {
+    StoreMeta now = meta.get();
+    if (!now.equals(refreshed)) {
+      refreshed = now;
+      refreshKinds();
+      tenants.refresh();
+    }
+    refreshPeers();
+  }
+
+  private void refreshKinds() {
     List<Row<?>> kinds = new ArrayList<>();
     List<Row<?>> limits = new ArrayList<>();
     for (String kind : meta.get().usage().byKind().keySet()) {
@@ -107,7 +119,9 @@ final class ConsensusMetrics {
     }
     facts.register(kinds, false);
     factsLimit.register(limits, false);
-    tenants.refresh();
+  }
+
+  private void refreshPeers() {
     List<Row<?>> peers = new ArrayList<>();
     if (role() == Role.LEADER) {
       for (String peer : peerCommits.get().keySet()) {

@@ -28,6 +28,10 @@ final class LeaderMonitor {
     healthyNanos = contactNanos;
   }
 
+  boolean leads() {
+    return leadership.role() == Leadership.Role.LEADER;
+  }
+
   /** Checks the leader again. */
   void poll() {
     Leadership.Standing standing = leadership.standing();

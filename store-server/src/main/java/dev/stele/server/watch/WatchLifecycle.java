@@ -219,6 +219,10 @@ final class WatchLifecycle {
     notifier.remove(stream);
   }
 
+  boolean hasStreams() {
+    return !streams.isEmpty();
+  }
+
   /** Ends all streams, and all that are opened later. */
   void stop(WatchError why) {
     stopped = why;

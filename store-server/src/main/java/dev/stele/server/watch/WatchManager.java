@@ -40,6 +40,8 @@ public final class WatchManager implements AutoCloseable {
 
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
+  private static final Duration IDLE_INTERVAL = Duration.ofSeconds(1);
+
   private final WatchContext context;
   private final WatchLifecycle lifecycle;
   private final Queue<Runnable> inbox = new ConcurrentLinkedQueue<>();
@@ -164,7 +166,12 @@ public final class WatchManager implements AutoCloseable {
   }
 
   private long work() {
-    return step() ? 0 : lifecycle.notifier().nanosToNext(POLL_INTERVAL.toNanos());
+    if (step()) {
+      return 0;
+    }
+    // A leader's contact cannot get old, and without streams no watch has to be ended.
+    boolean idle = !lifecycle.hasStreams() && context.leader().leads();
+    return lifecycle.notifier().nanosToNext((idle ? IDLE_INTERVAL : POLL_INTERVAL).toNanos());
   }
 
   /** Does some of the work. Returns whether there is more to do now. */
