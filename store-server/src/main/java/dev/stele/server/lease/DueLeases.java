@@ -19,6 +19,9 @@ final class DueLeases {
   /** Measuring reads the store, and renewals wait meanwhile. */
   private static final int MAX_MEASURED_PER_BATCH = 2_048;
 
+  /** Locks and sessions are so small that their number limits their work. */
+  private static final long MAX_UNPACED_CHANGES = 4;
+
   private final ToLongFunction<GrantedLease> changes;
   private final Deque<GrantedLease> unmeasured = new ArrayDeque<>();
   private final NavigableMap<Long, Deque<GrantedLease>> bySize = new TreeMap<>();
@@ -35,7 +38,7 @@ final class DueLeases {
     unmeasured.add(held);
   }
 
-  /** Removes the next batch. Only its last lease can exceed {@code maxChanges}. */
+  /** Removes the next batch. Only its last lease and unpaced ones can exceed {@code maxChanges}. */
   List<GrantedLease> take(int maxLeases, long maxChanges) {
     for (int i = 0; i < MAX_MEASURED_PER_BATCH && !unmeasured.isEmpty(); i++) {
       GrantedLease held = unmeasured.remove();
@@ -43,11 +46,13 @@ final class DueLeases {
     }
     List<GrantedLease> batch = new ArrayList<>();
     long left = maxChanges;
-    while (!bySize.isEmpty() && batch.size() < maxLeases - 1 && bySize.firstKey() <= left) {
+    while (!bySize.isEmpty()
+        && batch.size() < maxLeases - 1
+        && bySize.firstKey() <= Math.max(left, MAX_UNPACED_CHANGES)) {
       left -= bySize.firstKey();
       batch.add(remove(bySize.firstKey()));
     }
-    if (!bySize.isEmpty()) {
+    if (!bySize.isEmpty() && maxChanges > 0) {
       Long larger = bySize.higherKey(sizeInTurn);
       sizeInTurn = larger == null ? bySize.firstKey() : larger;
       batch.add(remove(sizeInTurn));

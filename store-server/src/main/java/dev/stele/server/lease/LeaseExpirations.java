@@ -21,8 +21,8 @@ final class LeaseExpirations {
   static final int MAX_IN_FLIGHT = 512;
 
   /**
-   * No further batch begins while the expiries in flight change this many facts. They go ahead of
-   * all clients' writes, so this bounds how long those wait.
+   * Only the smallest leases are added while the expiries in flight change this many facts. They go
+   * ahead of all clients' writes, so this bounds how long those wait.
    */
   static final int MAX_CHANGES_IN_FLIGHT = 2_048;
 
@@ -71,7 +71,7 @@ final class LeaseExpirations {
 
   /** Removes the queued leases that can expire after the next quorum check. */
   List<GrantedLease> takeDue() {
-    return hasRoom()
+    return inFlight < MAX_IN_FLIGHT
         ? due.take(MAX_IN_FLIGHT - inFlight, MAX_CHANGES_IN_FLIGHT - changesInFlight)
         : List.of();
   }
@@ -104,7 +104,7 @@ final class LeaseExpirations {
     if (hasRoom()) {
       close(held);
     } else {
-      leases.schedule(held, time.now() + timings.scanNanos());
+      due.add(held);
     }
   }
 

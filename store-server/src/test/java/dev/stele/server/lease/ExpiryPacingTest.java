@@ -60,10 +60,36 @@ final class ExpiryPacingTest {
   @ValueSource(longs = {100, Limits.LEASE_MAX_BOUND_FACTS})
   void smallLeasesOvertakeABacklogOfLargeOnes(long facts) {
     due("host/", 2_000, facts);
-    due("lock/", 50, 1);
+    due("small/", 50, 10);
     commit();
 
-    assertThat(commit()).filteredOn(name -> name.startsWith("lock/")).hasSize(50);
+    assertThat(commit()).filteredOn(name -> name.startsWith("small/")).hasSize(50);
+  }
+
+  /** The bound of G6 includes one commit, not also that of the batch before. */
+  @ParameterizedTest
+  @ValueSource(longs = {0, 1, 2, 3})
+  void aLockDoesNotWaitForTheBatchInFlight(long facts) {
+    due("host/", 2_000, 100);
+    bench.confirm();
+    bench.proposed.clear();
+    due("lock/", 1, facts);
+
+    assertThat(commit()).containsExactly("lock/0");
+  }
+
+  @Test
+  void aBacklogDoesNotStarveTheRetryOfAnExpiry() {
+    due("retried/", 1, 10);
+    bench.confirm();
+    Bench.Proposed first = bench.proposed.remove();
+    due("host/", 100, 5_000);
+    bench.confirm();
+    first.unknown();
+    bench.pass(TTL);
+    commit();
+
+    assertThat(commit()).contains("retried/0");
   }
 
   @Test
