@@ -136,7 +136,7 @@ final class GrpcServices implements AutoCloseable {
     peers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
     renewalPeers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
     runtime = new CallRuntime(context.ticker(), context.faults(), peers, requests.timing(), times);
-    statuses = new NodeStatusReader(requests, peers, readiness, settings);
+    statuses = new NodeStatusReader(requests, peers, readiness, settings, timer);
     diagnostics =
         new DiagnosticsService(
             requests, new ResponseHeaders(context), peers, statuses, connections);

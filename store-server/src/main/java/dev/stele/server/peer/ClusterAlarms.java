@@ -4,7 +4,6 @@ package dev.stele.server.peer;
 import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.NodeStatus;
-import dev.stele.server.common.SingleFlight;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
@@ -15,42 +14,75 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The alarms in etcd's sense: why the cluster refuses writes. Probes take a member out of service
  * for any of them, so they come from the leader, which admits the writes. Thread-safe.
  */
 public final class ClusterAlarms {
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(4);
+  private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
   private final RequestLayer requests;
   private final ServerContext context;
   private final PeerClient peers;
-  private final SingleFlight<Optional<Raised>> quick =
-      new SingleFlight<>(() -> ask(Duration.ofMillis(500)));
-  private final SingleFlight<Optional<Raised>> patient =
-      new SingleFlight<>(() -> ask(Duration.ofSeconds(4)));
+  private final ScheduledExecutorService timer;
+  private @Nullable Query query;
   private volatile Raised last = new Raised(List.of(), List.of());
 
   /** The ids of the nodes that cause each alarm. */
   public record Raised(List<String> noSpace, List<String> corrupt) {}
 
-  ClusterAlarms(RequestLayer requests, PeerClient peers) {
+  private record Query(NodeAddress leader, CompletableFuture<Optional<Raised>> response) {}
+
+  ClusterAlarms(RequestLayer requests, PeerClient peers, ScheduledExecutorService timer) {
     this.requests = requests;
     this.context = requests.context();
     this.peers = peers;
+    this.timer = timer;
   }
 
-  /** Empty if no leader responds. */
-  public CompletableFuture<Optional<Raised>> current() {
-    return patient.get();
+  /** Waits for an election, as etcd does. Empty if no leader responds before the deadline. */
+  public CompletableFuture<Optional<Raised>> await(long deadlineNanos) {
+    return within(PROBE_NANOS)
+        .thenCompose(
+            raised ->
+                raised.isPresent()
+                    ? CompletableFuture.completedFuture(raised)
+                    : context
+                        .readIndex()
+                        .linearizable(deadlineNanos)
+                        .thenCompose(any -> within(deadlineNanos - context.ticker().nanos())));
   }
 
   /** For probes, which cannot wait: if no leader responds soon, the last response counts. */
   public CompletableFuture<Raised> lastKnown() {
-    return quick.get().thenApply(raised -> raised.orElse(last));
+    return lastKnown(PROBE_NANOS);
   }
 
-  private CompletableFuture<Optional<Raised>> ask(Duration timeout) {
+  /** The same for a probe that may have less time. */
+  public CompletableFuture<Raised> lastKnown(long maxNanos) {
+    return within(Math.min(maxNanos, PROBE_NANOS)).thenApply(raised -> raised.orElse(last));
+  }
+
+  /** The query continues, so that a slow leader's response serves the next probe. */
+  private CompletableFuture<Optional<Raised>> within(long nanos) {
+    CompletableFuture<Optional<Raised>> raised = current().copy();
+    if (raised.isDone()) {
+      return raised;
+    }
+    Future<?> timeout =
+        timer.schedule(() -> raised.complete(Optional.empty()), nanos, TimeUnit.NANOSECONDS);
+    return raised.whenComplete((result, thrown) -> timeout.cancel(false));
+  }
+
+  /** Empty if no leader is known, or if it does not respond. */
+  public CompletableFuture<Optional<Raised>> current() {
     Leadership.Standing standing = context.leadership().standing();
     Predicate<Alarm> own = context.alarms()::isRaised;
     if (standing.role() == Leadership.Role.LEADER) {
@@ -67,10 +99,22 @@ public final class ClusterAlarms {
     if (leader.isEmpty() || standing.isLeaderless()) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
+    return shared(leader.get());
+  }
+
+  /** Concurrent callers share a query, unless it went to an earlier leader. */
+  private synchronized CompletableFuture<Optional<Raised>> shared(NodeAddress leader) {
+    if (query == null || query.response().isDone() || !query.leader().equals(leader)) {
+      query = new Query(leader, ask(leader));
+    }
+    return query.response();
+  }
+
+  private CompletableFuture<Optional<Raised>> ask(NodeAddress leader) {
     NodeRequest request =
         NodeRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
     return peers
-        .<NodeResponse>ask(leader.get(), timeout, (stub, observer) -> stub.node(request, observer))
+        .<NodeResponse>ask(leader, ASK_TIMEOUT, (stub, observer) -> stub.node(request, observer))
         .thenApply(
             answer ->
                 answer

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
 
 /** Reads the status and the state's hash of every node, this one and the others. */
 public final class NodeStatusReader implements PeerStateHashes {
@@ -41,13 +42,17 @@ public final class NodeStatusReader implements PeerStateHashes {
   private final ClusterAlarms alarms;
 
   public NodeStatusReader(
-      RequestLayer requests, PeerClient peers, Readiness readiness, ApiSettings settings) {
+      RequestLayer requests,
+      PeerClient peers,
+      Readiness readiness,
+      ApiSettings settings,
+      ScheduledExecutorService timer) {
     this.requests = requests;
     this.context = requests.context();
     this.peers = peers;
     this.readiness = readiness;
     this.settings = settings;
-    alarms = new ClusterAlarms(requests, peers);
+    alarms = new ClusterAlarms(requests, peers, timer);
   }
 
   public ClusterAlarms alarms() {

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -32,7 +33,9 @@ final class ClusterAlarmsTest {
   void start() throws IOException {
     int port = FreePorts.find();
     NodeAddress address = new NodeAddress("n0", "127.0.0.1:" + port, "127.0.0.1:2");
-    a = TestNode.formed("a", address);
+    a =
+        TestNode.formed(
+            "a", address, new NodeAddress("dead", "127.0.0.1:" + FreePorts.find(), "127.0.0.1:2"));
     b = TestNode.formed("b", address);
     a.standing = TestNode.following(Optional.of("n0"));
     b.standing = a.standing;
@@ -90,6 +93,52 @@ final class ClusterAlarmsTest {
 
     leader.alarms.raise(Alarm.DISPUTED, "");
     awaitAlarms(new Raised(List.of(), List.of("n0")), leader, b);
+  }
+
+  @Test
+  void aCallAfterAnElectionDoesNotWaitForTheDeadLeader() {
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .pollDelay(Duration.ZERO)
+        .untilAsserted(
+            () -> {
+              a.standing = TestNode.following(Optional.of("dead"));
+              CompletableFuture<?> unused = a.server().alarms().current();
+              a.standing = b.standing;
+              assertThat(a.server().alarms().current().join()).contains(NONE);
+            });
+  }
+
+  @Test
+  void theListWaitsForAnElection() {
+    a.standing = TestNode.following(Optional.empty());
+    a.gate =
+        new TestNode.OpenGate() {
+          @Override
+          public CompletableFuture<Admission> linearizable(long deadlineNanos) {
+            a.standing = TestNode.leading("a");
+            return super.linearizable(deadlineNanos);
+          }
+        };
+
+    assertThat(a.server().alarms().await(Duration.ofMinutes(1).toNanos()).join()).contains(NONE);
+  }
+
+  @Test
+  void probesLearnFromALeaderThatAlwaysRespondsTooLate() {
+    leader.alarms.raise(Alarm.DISK_LOW, "");
+    awaitAlarms(new Raised(List.of("n0"), List.of()), a);
+    leader.alarms.clear(Alarm.DISK_LOW);
+
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(
+            () -> {
+              // The leader needs this lock to report its status.
+              synchronized (leader.alarms) {
+                assertThat(a.server().alarms().lastKnown().join()).isEqualTo(NONE);
+              }
+            });
   }
 
   @Test

@@ -75,7 +75,7 @@ final class EtcdMaintenance {
 
   CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
     return alarms
-        .lastKnown()
+        .lastKnown(call.remainingNanos() / 2)
         .thenCompose(
             raised -> requests.reads().read(call, LOCAL, snapshot -> status(snapshot, raised)));
   }
@@ -123,7 +123,7 @@ final class EtcdMaintenance {
               "stele: alarms cannot be raised by hand"));
     }
     return alarms
-        .current()
+        .await(call.deadlineNanos())
         .thenApply(
             raised ->
                 raised.isPresent()
