@@ -53,7 +53,7 @@ import picocli.CommandLine.Parameters;
     footer = {
       "  stele snapshot restore backup.snapshot --config /etc/stele/server.yaml",
       "  sudo -u stele stele snapshot restore - --config /etc/stele/server.yaml <backup.snapshot",
-      "  stele snapshot restore backup.snapshot --data data --set node.id=n1",
+      "  stele snapshot restore backup.snapshot --data data --set cluster.name=prod",
       "  stele snapshot restore backup.snapshot --config server.yaml --epoch 3"
     })
 public final class SnapshotRestoreCommand extends OutputCommand {
