@@ -5,6 +5,7 @@ import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.proto.peer.v1.PeerAddress;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
+import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.MoveRules;
@@ -49,6 +50,11 @@ final class MoveRecorder implements Moves {
   @Override
   public NodeAddress configured() {
     return parts.settings().self();
+  }
+
+  @Override
+  public String clusterId() {
+    return parts.raft().clusterId();
   }
 
   @Override
@@ -125,8 +131,16 @@ final class MoveRecorder implements Moves {
         .handle(
             (answer, failure) ->
                 Optional.ofNullable(answer)
-                    .filter(it -> !it.getAvoidsRaft() && OwnPlace.isSameHistory(parts.raft(), it))
+                    .filter(it -> takesPart(parts.raft(), it))
                     .map(MoveRecorder::instance));
+  }
+
+  /** Whether the process that has answered would vote in this node's cluster. */
+  static boolean takesPart(RatisNode raft, BelongingResponse answer) {
+    String clusterId =
+        answer.getClusterId().isEmpty() ? answer.getLogClusterId() : answer.getClusterId();
+    return !answer.getAvoidsRaft()
+        && OwnPlace.isSameHistory(raft, answer.toBuilder().setClusterId(clusterId).build());
   }
 
   static Instance instance(BelongingResponse answer) {

@@ -174,12 +174,10 @@ public final class OwnPlace {
         .configuration(node, request, ticker.nanos() + ASK_TIMEOUT.toNanos())
         .handle(
             (answer, failure) -> {
-              if (failure == null && isSameHistory(raft, answer)) {
-                if (node.id().equals(identity.memberId())) {
-                  twinAnswered(node, ownIndex, answer);
-                } else {
-                  peerAnswered(ownIndex, answer);
-                }
+              if (failure == null && node.id().equals(identity.memberId())) {
+                twinAnswered(node, ownIndex, answer);
+              } else if (failure == null && isSameHistory(raft, answer)) {
+                peerAnswered(ownIndex, answer);
               }
               return Optional.ofNullable(answer);
             });
@@ -227,7 +225,7 @@ public final class OwnPlace {
               node,
               answer.getConfigurationIndex() >= ownIndex ? moves.lastIndex() : -1);
     }
-    if (!answer.getAvoidsRaft()) {
+    if (MoveRecorder.takesPart(raft, answer)) {
       MoveRules.beside(own(), raft.isArriving(), other)
           .map(Event.DamageFound::new)
           .ifPresent(lifecycle::report);

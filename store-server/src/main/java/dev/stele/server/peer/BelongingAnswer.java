@@ -73,6 +73,7 @@ final class BelongingAnswer {
     response
         .setAddress(encode(moves.configured()))
         .setLastIndex(moves.lastIndex())
+        .setLogClusterId(moves.clusterId())
         .setCallerCommit(moves.committedBy(request.getRaftId()))
         .setHasLeader(
             context.leadership().standing().leader().isPresent()

@@ -6,6 +6,9 @@ public interface Moves {
   /** The addresses in this node's own settings. */
   NodeAddress configured();
 
+  /** The cluster id of this node's log; empty if it has none yet. */
+  String clusterId();
+
   /** The index of the last entry in this node's log or snapshot; -1 if it has none. */
   long lastIndex();
 
