@@ -42,7 +42,8 @@ public record Role(List<String> rules) {
    * Returns a copy that may also read {@code target}.
    *
    * @param target as for {@code stele auth role set}: a key, a prefix that ends with a slash,
-   *     {@code etcd:KEY}, {@code tenant:NAME}, {@code watcher:NAME} or {@code cluster}
+   *     {@code /KEY} or {@code etcd:KEY} (without escapes), {@code tenant:NAME}, {@code
+   *     watcher:NAME} or {@code cluster}
    */
   public Role read(String target) {
     return new Role(Lines.with(rules, "read " + stored(target)));
@@ -65,6 +66,10 @@ public record Role(List<String> rules) {
 
   /** An etcd key is stored under the name of its fact. */
   private static String stored(String target) {
+    // A slash alone is every key of the store.
+    if (target.startsWith("/") && target.length() > 1) {
+      return stored(ETCD + target);
+    }
     if (!target.startsWith(ETCD)) {
       return target;
     }

@@ -73,6 +73,8 @@ final class TypedPermissionsTest {
     for (String key : List.of("", "/", "a", "/registry/", "/a//b", "a!b~c/", "/é=")) {
       assertThat(Role.empty().read("etcd:" + key).rules())
           .containsExactly(EtcdRules.encode("read etcd:" + key));
+      assertThat(Role.empty().read("/" + key).rules())
+          .containsExactly(EtcdRules.encode("read /" + key));
     }
   }
 
