@@ -42,12 +42,12 @@ import picocli.CommandLine.Spec;
       "With -o json, a PROGRESS line says that everything through its revision was"
           + " printed. The facts of --initial are PUT lines with their mod revision,"
           + " marked as initial and followed by a PROGRESS line.",
-      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A failed run is reported and not repeated."
+      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A failed run is reported, and retried with a backoff of 1 to 30 s until the watch ends."
     },
     footer = {
       "  stele watch desired/prod/",
       "  stele watch desired/ --initial -o json",
-      "  stele watch config/web --initial -- sh -c 'cat >web.json'",
+      "  stele watch config/ --initial -- printenv STELE_EVENT_KEY",
       "  stele watch --from 120 --count 10 --node 127.0.0.1:7410"
     })
 public final class WatchCommand extends StoreCommand {

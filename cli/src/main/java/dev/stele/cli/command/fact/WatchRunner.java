@@ -20,17 +20,26 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs a program for each changed key, one run at a time. A queued change is replaced by a newer
  * one of its key, so a slow program skips states but never the last. A full queue blocks the watch.
+ *
+ * <p>Failed runs are retried in turn, with one backoff for all, so they cannot crowd out new
+ * changes.
  */
 final class WatchRunner {
   private static final long MAX_QUEUED_BYTES = 16 << 20;
 
   private static final int CHANGE_OVERHEAD_BYTES = 512;
   private static final int STOP_SECONDS = 10;
+  private static final long MAX_BACKOFF_SECONDS = 30;
 
   private final Terminal terminal;
   private final List<String> program;
   private final Map<String, Change> queue = new LinkedHashMap<>();
+  private final Map<String, Change> failed = new LinkedHashMap<>();
   private long queuedBytes;
+  private long failedBytes;
+  private long backoffSeconds;
+  private long retryAtNanos;
+  private boolean hasGivenUp;
   private boolean ended;
 
   /** {@code fact} is empty for a delete. */
@@ -71,6 +80,7 @@ final class WatchRunner {
       Thread.currentThread().interrupt();
     }
     if (!ended) {
+      forgetFailure(change.key());
       // The key keeps its place, so that a busy one cannot starve.
       Change replaced = queue.put(change.key(), change);
       queuedBytes += change.sizeBytes() - (replaced == null ? 0 : replaced.sizeBytes());
@@ -85,8 +95,15 @@ final class WatchRunner {
   }
 
   private synchronized @Nullable Change take() throws InterruptedException {
-    while (queue.isEmpty() && !ended) {
-      wait();
+    while (!ended) {
+      long nanos = failed.isEmpty() ? Long.MAX_VALUE : retryAtNanos - System.nanoTime();
+      if (nanos <= 0) {
+        return failed.values().iterator().next();
+      }
+      if (!queue.isEmpty()) {
+        break;
+      }
+      TimeUnit.NANOSECONDS.timedWait(this, nanos);
     }
     if (queue.isEmpty()) {
       return null;
@@ -98,15 +115,47 @@ final class WatchRunner {
     return next;
   }
 
+  private synchronized boolean forgetFailure(String key) {
+    Change old = failed.remove(key);
+    failedBytes -= old == null ? 0 : old.sizeBytes();
+    return old != null;
+  }
+
+  /** Records a failed run. Returns whether the program will run for its key again. */
+  private synchronized boolean retryLater(Change change) {
+    if (queue.containsKey(change.key())) {
+      return true;
+    }
+    boolean isFirst = failed.isEmpty();
+    if (forgetFailure(change.key()) || isFirst) {
+      backoffSeconds = isFirst ? 1 : Math.min(2 * backoffSeconds, MAX_BACKOFF_SECONDS);
+      retryAtNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(backoffSeconds);
+    }
+    if (ended || failedBytes >= MAX_QUEUED_BYTES) {
+      hasGivenUp = true;
+      return false;
+    }
+    failed.put(change.key(), change);
+    failedBytes += change.sizeBytes();
+    return true;
+  }
+
+  private synchronized boolean isComplete() {
+    return failed.isEmpty() && !hasGivenUp;
+  }
+
   /**
-   * Runs until {@link #end} and an empty queue. Returns the exit code of the last failed run, or 0.
+   * Runs until {@link #end} and an empty queue. Returns 0 if each key's last run succeeded, or else
+   * the exit code of the last failed run.
    */
   int runAll() throws IOException {
     int result = ExitCode.OK;
     try {
       for (Change change = take(); change != null; change = take()) {
         int code = run(change);
-        if (code != 0) {
+        if (code == 0) {
+          forgetFailure(change.key());
+        } else {
           result = code;
           terminal.note(
               Printable.of(
@@ -116,10 +165,11 @@ final class WatchRunner {
                       + " for "
                       + change.key()
                       + " at revision "
-                      + change.revision()));
+                      + change.revision()
+                      + (retryLater(change) ? "; it will run again" : "; giving up")));
         }
       }
-      return result;
+      return isComplete() ? ExitCode.OK : result;
     } catch (InterruptedException stopped) {
       return ExitCode.UNAVAILABLE;
     } finally {
