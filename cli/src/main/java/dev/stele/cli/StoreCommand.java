@@ -41,6 +41,13 @@ public abstract class StoreCommand extends OutputCommand {
   /** Runs the command. Returns its exit code. */
   protected abstract int run(StoreClient client) throws Exception;
 
+  /** Prints a warning, except with JSON output, where scripts parse standard error. */
+  protected final void warnInText(String text) {
+    if (!isJson()) {
+      note("warning: " + text);
+    }
+  }
+
   /** Another command for the same cluster, to paste into a shell. */
   protected final String commandLine(String... words) {
     List<String> all = new ArrayList<>(List.of(words));

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
+import dev.stele.server.api.text.KeyText;
 import dev.stele.server.api.text.Values;
 import dev.stele.server.boot.config.SavedText;
 import java.nio.charset.StandardCharsets;
@@ -61,10 +62,13 @@ final class BodyFields {
   /**
    * The bytes that one of the fields stands for.
    *
+   * @param given the key in any form
    * @param isBytes whether a kind is of type bytes; asked only if the answer matters
    */
-  static byte[] bytes(String key, JsonPath field, Predicate<String> isBytes) {
-    byte[] body = asGiven(BodyFormat.kindOf(key), field, isBytes);
+  static byte[] bytes(String given, JsonPath field, Predicate<String> isBytes) {
+    String key = KeyText.stored(given);
+    byte[] body =
+        asGiven(BodyFormat.kindOf(key), field, kind -> KeyText.isEtcd(given) || isBytes.test(kind));
     try {
       return Values.withStoredRules(key, ByteString.copyFrom(body)).toByteArray();
     } catch (IllegalArgumentException typo) {

@@ -35,6 +35,9 @@ public final class FactJson {
   /** The field that says when. */
   public static final String TIME = "time";
 
+  /** Marks an etcd value that is itself the JSON {@code {"base64": …}}. */
+  static final String LITERAL = "literal";
+
   private final Function<Fact<byte[]>, JsonNode> bodies;
 
   FactJson(BodyViews bodies) {
@@ -56,6 +59,11 @@ public final class FactJson {
     ObjectNode node = Json.object().put("key", fact.key().text()).put("kind", kind);
     if (withBody) {
       node.set("body", bodies.apply(fact));
+    }
+    if (kind.equals(KindNames.ETCD)
+        && BodyFields.isWrapped(node.path("body"))
+        && !node.get("body").equals(BodyFormat.base64(fact.body()))) {
+      node.put(LITERAL, true);
     }
     node.put("createRevision", fact.createRevision())
         .put("modRevision", fact.modRevision())
@@ -127,9 +135,7 @@ public final class FactJson {
       String kind = BodyFormat.kindOf(fact.key().text());
       boolean builtIn = BodyFormat.isBuiltIn(kind);
       if (kind.equals(KindNames.ETCD)) {
-        JsonNode shown = BodyFormat.decode(kind, fact.body());
-        // A value that only looks like base64's wrapper would be read back as other bytes.
-        return BodyFields.isWrapped(shown) ? BodyFormat.base64(fact.body()) : shown;
+        return BodyFormat.decode(kind, fact.body());
       }
       return !builtIn && bytes.computeIfAbsent(kind, this::isBytes)
           ? BodyFormat.base64(fact.body())

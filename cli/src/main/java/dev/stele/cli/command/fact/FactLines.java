@@ -38,6 +38,7 @@ final class FactLines {
           "createRevision",
           "modRevision",
           "version",
+          FactJson.LITERAL,
           FactJson.BY,
           FactJson.TIME);
 
@@ -51,8 +52,9 @@ final class FactLines {
    * @param place for messages, such as {@code line 7}
    * @param body the field with its body
    * @param leased whether it is a lease, or bound to one
+   * @param isEtcdBytes whether it is an etcd key whose {@code {"base64": …}} stands for bytes
    */
-  record Line(String place, String key, JsonPath body, boolean leased) {}
+  record Line(String place, String key, JsonPath body, boolean leased, boolean isEtcdBytes) {}
 
   /** Receives the facts of a file. */
   interface LineConsumer {
@@ -113,7 +115,9 @@ final class FactLines {
       throw fact.required("key").wrong("has an unpaired surrogate");
     }
     boolean leased = fact.node().hasNonNull("lease") || key.startsWith("lease/");
-    return new Line(fact.path(), KeyText.stored(key), body, leased);
+    boolean isListed = key.startsWith(KeyText.STORED_ETCD) && fact.node().has("modRevision");
+    boolean isEtcdBytes = (isListed || KeyText.isEtcd(key)) && !fact.node().has(FactJson.LITERAL);
+    return new Line(fact.path(), KeyText.stored(key), body, leased, isEtcdBytes);
   }
 
   /** UTF-8, or the UTF-16 that a redirection in Windows PowerShell writes. */

@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Checks the whole file first. Then it writes the facts that are missing or different, in"
           + " batches, and deletes nothing. If it stops halfway (exit code 4), run it again.",
-      "Leases, and facts that are bound to one in the file or in the store, are skipped: only their holders can write them."
+      "Leases, and facts that are bound to one in the file, are skipped: only their holders can write them. An updated fact loses its binding."
     },
     footer = {
       "  stele import all.jsonl --dry-run",
@@ -61,7 +61,7 @@ public final class ImportCommand extends StoreCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    ImportPlan plan = new ImportPlan(client, file, KeyText.stored(prefix));
+    ImportPlan plan = new ImportPlan(client, file, KeyText.stored(prefix), this::warnInText);
     try (FactProgress progress = new FactProgress(terminal())) {
       plan.make(progress);
       access.check(PermissionEdits.warnings(client, permissions(plan)));

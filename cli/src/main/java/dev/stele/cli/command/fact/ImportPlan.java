@@ -6,6 +6,7 @@ import dev.stele.cli.command.fact.FactLines.Line;
 import dev.stele.cli.command.fact.WriteBatches.Write;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.FactProgress;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
@@ -26,6 +27,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
 
 /** What an import would do to each fact of a file. Only the keys are kept in memory. */
 final class ImportPlan {
@@ -36,6 +38,7 @@ final class ImportPlan {
   private final Path file;
   private final String prefix;
   private final KindPolicies policies;
+  private final Consumer<String> warnings;
   private final Map<String, KindPolicy> newPolicies = new HashMap<>();
   private final Map<String, Action> actions = new LinkedHashMap<>();
   private final Map<Action, Long> counts = new EnumMap<>(Action.class);
@@ -55,11 +58,12 @@ final class ImportPlan {
 
   private record Read(Write put, CompletableFuture<Optional<Fact<byte[]>>> stored) {}
 
-  ImportPlan(StoreClient client, Path file, String prefix) {
+  ImportPlan(StoreClient client, Path file, String prefix, Consumer<String> warnings) {
     this.client = client;
     this.file = file;
     this.prefix = prefix;
-    this.policies = new KindPolicies(client);
+    this.policies = new KindPolicies(client, warnings);
+    this.warnings = warnings;
   }
 
   /** By key, in the order of the file. */
@@ -86,7 +90,8 @@ final class ImportPlan {
     return new Write(
         line.place(),
         Keys.raw(line.key()),
-        BodyFields.bytes(line.key(), line.body(), policies::isBytes),
+        BodyFields.bytes(
+            line.key(), line.body(), kind -> line.isEtcdBytes() || policies.isBytes(kind)),
         OptionalLong.empty());
   }
 
@@ -159,12 +164,21 @@ final class ImportPlan {
     }
   }
 
-  private static Action action(Fact<byte[]> stored, Write put) {
+  private Action action(Fact<byte[]> stored, Write put) {
     if (Arrays.equals(stored.body(), put.body())) {
       return Action.UNCHANGED;
     }
-    // A put would unbind the fact, which would then outlive its holder.
-    return stored.lease().isPresent() ? Action.SKIP : Action.UPDATE;
+    stored
+        .lease()
+        .ifPresent(
+            lease ->
+                warnings.accept(
+                    Printable.of(
+                        "the import unbinds "
+                            + put.key().text()
+                            + " from the lease "
+                            + lease.name())));
+    return Action.UPDATE;
   }
 
   private void compare(Read read, WriteCheck checks, FactProgress progress)

@@ -220,8 +220,8 @@ public final class PutCommand extends StoreCommand {
       String instead = "to store it as the document, pipe it to 'stele put KEY -'";
       try {
         byte[] wrapper = BodyFormat.encode(FactValues.CONFIG, Json.write(json));
-        if (!isMeant && !isJson()) {
-          note("warning: " + option + " is read as a config's wrapper; " + instead);
+        if (!isMeant) {
+          warnInText(option + " is read as a config's wrapper; " + instead);
         }
         return wrapper;
       } catch (BadBodyException bad) {
@@ -246,7 +246,9 @@ public final class PutCommand extends StoreCommand {
     if (body.json != null) {
       // The form in which 'get' prints bytes is decoded back to those bytes.
       JsonNode given = Json.read(new String(bytes, StandardCharsets.UTF_8));
-      return BodyFields.isWrapped(given) && new KindPolicies(client).isBytes(kind)
+      return BodyFields.isWrapped(given)
+              && (etcd.prefix(key).isEtcd()
+                  || new KindPolicies(client, this::warnInText).isBytes(kind))
           ? BodyFields.bytes(stored, new JsonPath("--json", "body", given), any -> true)
           : bytes;
     }

@@ -98,7 +98,7 @@ public final class TxnCommand extends StoreCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    txn = TxnFile.parse(text, new KindPolicies(client)::isBytes);
+    txn = TxnFile.parse(text, new KindPolicies(client, this::warnInText)::isBytes);
     List<String> ofThen = PermissionEdits.warnings(client, txn.then());
     List<String> ofElse = PermissionEdits.warnings(client, txn.orElse());
     // Either branch may run, so --strict needs both to be free of warnings.
@@ -180,7 +180,7 @@ public final class TxnCommand extends StoreCommand {
         case "modRevision" -> Compare.modRevision(key, relation, target.number());
         case "version" -> Compare.version(key, relation, target.number());
         case "leaseToken" -> Compare.leaseToken(key, relation, target.number());
-        default -> Compare.body(key, relation, body(key, target, isBytes));
+        default -> Compare.body(key, relation, body(compare.required("key"), target, isBytes));
       };
     }
 
@@ -209,7 +209,7 @@ public final class TxnCommand extends StoreCommand {
       FactKey<byte[]> key = Keys.raw(stored(put.required("key")));
       byte[] body =
           body(
-              key,
+              put.required("key"),
               BodyFields.NAMES.stream().anyMatch(put.node()::has)
                   ? put.exactlyOne(BodyFields.NAMES, Set.of("key", "lease"))
                   : put.required("body"),
@@ -221,6 +221,9 @@ public final class TxnCommand extends StoreCommand {
 
     private static Operation delete(JsonPath delete) {
       JsonPath target = delete.exactlyOne(Set.of("key", "prefix"), Set.of());
+      if (target.name().equals("prefix") && target.text().equals("/")) {
+        throw target.wrong("'/' may come from an unset variable; if you mean it, write etcd:/");
+      }
       return target.name().equals("key")
           ? Operation.delete(Keys.raw(stored(target)))
           : Operation.deleteAll(Selector.prefix(stored(target)));
@@ -249,7 +252,7 @@ public final class TxnCommand extends StoreCommand {
       return new LeaseRef(lease.required("name").text(), lease.required("token").number());
     }
 
-    private static byte[] body(FactKey<byte[]> key, JsonPath body, Predicate<String> isBytes) {
+    private static byte[] body(JsonPath key, JsonPath body, Predicate<String> isBytes) {
       return BodyFields.bytes(key.text(), body, isBytes);
     }
   }

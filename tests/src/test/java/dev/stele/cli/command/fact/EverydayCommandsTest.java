@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -149,7 +150,7 @@ final class EverydayCommandsTest {
   }
 
   @Test
-  void patchEditAndImportKeepABinding() throws Exception {
+  void patchAndEditKeepABindingButImportReplacesIt() throws Exception {
     String token =
         Json.read(cli.ok("lease", "acquire", "owner", "--ttl", "1h", "-o", "json"))
             .get("token")
@@ -159,8 +160,55 @@ final class EverydayCommandsTest {
     cli.environment.put("EDITOR", "echo '{\"a\":1}' >");
     cli.ok("edit", "/bound");
     cli.ok("patch", "/bound", "{\"b\":2}");
-    assertThat(cli.okWith("{\"key\":\"/bound\",\"body\":0}", "import", "-")).contains("1 skipped");
     assertThat(cli.ok("get", "/bound")).contains("{\"a\":1,\"b\":2}", "bound to owner:");
+    assertThat(cli.piped("{\"key\":\"/bound\",\"body\":0}", "import", "-").err())
+        .contains("unbinds");
+    assertThat(value("/bound")).isEqualTo("0");
+  }
+
+  @Test
+  void aStoredEtcdKeyKeepsJsonThatLooksLikeBytes() {
+    String key = "stele-etcd/=literal";
+    String json = "{\"base64\":\"aGk=\"}";
+    String put = "{\"key\":\"" + key + "\",\"body\":" + json + "}";
+    Map.of(
+            "put " + key + " --json -",
+            json,
+            "import -",
+            put,
+            "txn --file -",
+            "{\"then\":[{\"put\":" + put + "}]}")
+        .forEach(
+            (line, input) -> {
+              assertThat(cli.piped(input, CliUser.words(line)).err())
+                  .containsOnlyOnce("taken as JSON");
+              assertThat(value(key)).isEqualTo(json);
+              assertThat(cli.ok("get", key)).startsWith(json);
+              cli.ok("delete", key);
+            });
+  }
+
+  @Test
+  void aSlashAloneDeletesNothing() {
+    cli.ok("put", "/kept", "1");
+    assertThat(cli.run("delete", "/", "--prefix").code()).isEqualTo(2);
+    assertThat(
+            cli.piped("{\"then\":[{\"delete\":{\"prefix\":\"/\"}}]}", "txn", "--file", "-").code())
+        .isEqualTo(2);
+    assertThat(value("/kept")).isEqualTo("1");
+  }
+
+  @Test
+  void aFailedRunIsRetriedWithoutAnotherChange() throws Exception {
+    cli.ok("put", "/retry/a", "a");
+    String script = "cat >>tries; mkdir tried 2>/dev/null && exit 7; " + pause("retrying");
+    CompletableFuture<Result> watch =
+        inBackground(
+            CliUser.words(
+                "watch /retry/ --initial --count 2 --timeout 60s -- sh -c '" + script + "'"));
+    during("retrying", () -> cli.ok("put", "/retry/b", "b"));
+    assertThat(watch.get(60, TimeUnit.SECONDS).code()).isZero();
+    assertThat(directory.resolve("tries")).hasContent("aab");
   }
 
   @Test

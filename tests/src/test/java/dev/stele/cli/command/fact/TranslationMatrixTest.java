@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.Json;
+import dev.stele.server.api.text.KeyText;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.server.testing.StoreExtension;
 import dev.stele.tls.TlsContext;
@@ -119,7 +120,8 @@ final class TranslationMatrixTest {
         .contains(" " + key + " ");
     assertThat(cli.ok("history", key)).contains("\n" + revision + " ");
     String export = cli.ok("export", prefix);
-    JsonNode body = Json.read(cli.ok("get", key, "-o", "json")).get("body");
+    String printed = cli.ok("get", key, "-o", "json");
+    JsonNode body = Json.read(printed).get("body");
 
     assertThat(cli.ok("delete", prefix, "--prefix")).contains("1 deleted");
     assertThat(cli.ok("diff", prefix, "--since", revision)).contains(key);
@@ -130,9 +132,13 @@ final class TranslationMatrixTest {
     assertThat(cli.ok("get", key, "--value")).isEqualTo(value);
 
     // A printed body is accepted too. As JSON, it has lost its white space.
-    String put = Json.write(Json.object().put("key", key).set("body", body));
+    cli.okWith(printed, "import", "-");
+    assertThat(cli.ok("get", key, "--value")).isEqualToIgnoringWhitespace(value);
+    // The form of an etcd key says whether base64 is decoded.
+    String target = Json.read(printed).has("literal") ? stored : KeyText.shown(key);
+    String put = Json.write(Json.object().put("key", target).set("body", body));
     cli.okWith("{\"then\":[{\"put\":" + put + "}]}", "txn", "--file", "-");
-    cli.ok("put", key, "--json", Json.write(body));
+    cli.ok("put", target, "--json", Json.write(body));
     assertThat(cli.okWith(put, "import", "-")).contains("1 unchanged");
     assertThat(cli.ok("get", key, "--value")).isEqualToIgnoringWhitespace(value);
 
