@@ -80,6 +80,14 @@ public final class Suggestions {
       return Optional.of(new Suggestion(line(meant.arguments()), String.join(" ", notes)))
           .filter(any -> !meant.words().isEmpty());
     }
+    if (arguments.size() == 3
+        && arguments.get(0).equals("put")
+        && arguments.get(2).matches("(?s)-(--|[^-]).+")) {
+      return Optional.of(
+          new Suggestion(
+              line(List.of("put", arguments.get(1), "--", arguments.get(2))),
+              "If that is the value, it needs -- before it."));
+    }
     // The command has an equivalent, but some argument has none.
     return refusing
         .filter(command -> command.getParent() != null && !meant.words().equals(given.words()))
@@ -90,11 +98,16 @@ public final class Suggestions {
   private Invocation rewriteWithKinds(Invocation given, Set<String> notes) {
     Invocation meant = rewrite(given, notes);
     List<String> words = new ArrayList<>(given.words());
-    String last = words.isEmpty() ? "" : words.get(words.size() - 1);
-    if (meant.command().matches("get|list|watch|export|delete")
-        && notes.stream().anyMatch(note -> note.endsWith(KeyText.ETCD + last + "."))
-        && read(meant, "get", "kind/" + last).has("body")) {
-      words.set(words.size() - 1, last + "/");
+    int at = given.command().equals("kv") ? 2 : 1;
+    String kind = words.size() > at ? words.get(at) : "";
+    if (meant.command().matches("get|list|watch|export|delete|edit|patch|history")
+        && (kind.matches("services?")
+            || notes.stream().anyMatch(note -> note.endsWith(KeyText.ETCD + kind + ".")))
+        && read(meant, "get", "kind/" + kind).has("body")) {
+      // kubectl names an object with two words.
+      boolean hasName = words.size() > at + 1 && !given.command().equals("watch");
+      String name = hasName ? words.remove(at + 1) : "";
+      words.set(at, kind + "/" + name);
       notes.clear();
       return rewrite(new Invocation(words, given.flags(), given.program()), notes);
     }

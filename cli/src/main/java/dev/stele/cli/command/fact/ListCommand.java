@@ -184,6 +184,9 @@ public final class ListCommand extends StoreCommand {
       print(facts + " at revision " + page.revision() + (more ? ", and there are more" : ""));
       if (shown == 0) {
         etcd.prefix(prefix).doubt().ifPresent(this::note);
+        if (filters.stream().anyMatch(filter -> filter.wanted().matches(".*,.+=.*"))) {
+          note("a comma is part of the value; for several conditions, repeat --where");
+        }
       }
     }
   }

@@ -13,7 +13,9 @@ import dev.stele.cli.output.Json;
 import dev.stele.client.FactKey;
 import dev.stele.client.StoreClient;
 import dev.stele.server.api.text.KeyText;
+import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -76,7 +78,8 @@ public final class PatchCommand extends StoreCommand {
                         .withAdvice(
                             "Nothing was changed. Try: "
                                 + commandLine("edit", KeyText.shown(stored))));
-    JsonNode merged = merge(old.deepCopy(), patch);
+    JsonNode merged =
+        merge(old.deepCopy(), FactValues.isMessage(stored) ? withPrintedNames() : patch);
     if (merged.equals(old)) {
       return body;
     }
@@ -86,6 +89,19 @@ public final class PatchCommand extends StoreCommand {
             ? Json.pretty(merged)
             : Json.write(merged) + (value[value.length - 1] == '\n' ? "\n" : "");
     return FactValues.replace(stored, body, next.getBytes(UTF_8), "JSON");
+  }
+
+  /** A message takes spec_digest for specDigest. Nested names may be a map's keys, and stay. */
+  private JsonNode withPrintedNames() {
+    ObjectNode renamed = Json.object();
+    for (Map.Entry<String, JsonNode> field : patch.properties()) {
+      String name =
+          Pattern.compile("_([a-z])")
+              .matcher(field.getKey())
+              .replaceAll(letter -> letter.group(1).toUpperCase(Locale.ROOT));
+      renamed.set(name, field.getValue());
+    }
+    return renamed;
   }
 
   private static JsonNode merge(JsonNode target, JsonNode patch) {

@@ -229,6 +229,9 @@ public final class PutCommand extends StoreCommand {
           throw CliException.badInput(option, bad.getMessage() + "; " + instead);
         }
       }
+    } else if (json != null && (json.has("contentType") || json.has("document"))) {
+      warnInText(
+          option + " has fields that a config's wrapper lacks, so all of it is the document");
     }
     return FactValues.toBody(stored, given, option, file);
   }

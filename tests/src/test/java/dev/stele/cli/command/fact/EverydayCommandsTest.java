@@ -189,6 +189,21 @@ final class EverydayCommandsTest {
   }
 
   @Test
+  void patchTakesBothSpellingsOfAField() {
+    cli.ok("put", "desired/spelled", "{\"spec_location\":\"x\"}");
+    cli.ok("patch", "desired/spelled", "{\"spec_location\":null,\"spec_digest\":\"y\"}");
+    assertThat(value("desired/spelled")).contains("\"y\"").doesNotContain("\"x\"");
+  }
+
+  @Test
+  void likelyTyposGetANote() {
+    assertThat(
+            cli.run("put", "config/typo", "--json", "{\"contentType\":\"a/b\",\"doc\":\"\"}").err())
+        .contains("all of it is the document");
+    assertThat(cli.run("ls", "config/typo", "--where", "a=1,b=2").err()).contains("repeat --where");
+  }
+
+  @Test
   void aSlashAloneDeletesNothing() {
     cli.ok("put", "/kept", "1");
     assertThat(cli.run("delete", "/", "--prefix").code()).isEqualTo(2);
