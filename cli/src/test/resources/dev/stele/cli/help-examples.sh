@@ -23,7 +23,7 @@ why_not() {
 goal() {
   case $example in
     'stele server'*) echo 'grep -qw ready output' ;;
-    'stele watch'*' -- '*) echo 'grep -q "{}" web.json' ;;
+    'stele watch'*' -- '*) echo 'grep -qx config/web output' ;;
     'stele watch'*--count*) echo 'desire && ended' ;;
     'stele watch'*) echo 'desire && grep -q desired/prod/web output' ;;
     *' -- '* | 'stele edit'*) echo ended ;;
