@@ -55,6 +55,9 @@ import org.slf4j.LoggerFactory;
 final class RecoveryDrillTest {
   private static final int ACCIDENTS_PER_SEED = 3;
 
+  /** The first seeds combine only the first accidents, which are those of disks and restores. */
+  private static final int DISK_ACCIDENTS = 7;
+
   private enum Accident {
     ALL_WIPED,
     TWO_WIPED,
@@ -111,9 +114,9 @@ final class RecoveryDrillTest {
       clients = running;
       configs = IntStream.range(0, 3).mapToObj(node -> cluster.node(node).config()).toList();
       Accident[] all = Accident.values();
+      int kinds = seed < DISK_ACCIDENTS ? DISK_ACCIDENTS : all.length;
       for (int round = 0; round < ACCIDENTS_PER_SEED; round++) {
-        Accident accident =
-            all[round == 0 ? (int) (seed % all.length) : random.nextInt(all.length)];
+        Accident accident = all[round == 0 ? (int) (seed % all.length) : random.nextInt(kinds)];
         int node = random.nextInt(3);
         try {
           clients.awaitWrites();
