@@ -31,7 +31,7 @@ final class ChangeCallers {
     final Change change;
     final long deadlineNanos;
     final CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-    final long graceNanos;
+    long graceNanos;
     Waiting last = new Waiting("the membership change has not started", 0);
 
     Waiter(Change change, long deadlineNanos, long graceNanos) {

@@ -60,8 +60,9 @@ final class JoinCheck {
   /**
    * @param objection why the node can't be added; empty when it can
    * @param incarnation the one that responded
+   * @param reopens whether it now closes for a while, to take a new incarnation
    */
-  record Verdict(Optional<Refused> objection, String incarnation) {}
+  record Verdict(Optional<Refused> objection, String incarnation, boolean reopens) {}
 
   Verdict check(NodeAddress node, Situation now) {
     boolean wasRemoved = now.wasRemoved(node.id());
@@ -69,7 +70,7 @@ final class JoinCheck {
     try {
       Optional<Refused> stranger = introduced(node);
       if (stranger.isPresent()) {
-        return new Verdict(stranger, "");
+        return new Verdict(stranger, "", false);
       }
       answer =
           channels
@@ -81,17 +82,18 @@ final class JoinCheck {
                   ticker.nanos() + MAX_WAIT.toNanos())
               .join();
     } catch (CompletionException e) {
-      return new Verdict(Optional.of(unreached(node, Status.fromThrowable(e))), "");
+      return new Verdict(Optional.of(unreached(node, Status.fromThrowable(e))), "", false);
     }
     Optional<Refused> objection = objection(node, answer);
-    if (objection.isEmpty() && wasRemoved && answer.getIncarnation().isEmpty()) {
+    boolean mustReincarnate = wasRemoved && answer.getIncarnation().isEmpty();
+    if (objection.isEmpty() && mustReincarnate) {
       objection =
           refuse(
               "api",
               node.id()
                   + " was removed before, and has not restarted as a new incarnation yet. Check that it runs this release, and retry");
     }
-    return new Verdict(objection, answer.getIncarnation());
+    return new Verdict(objection, answer.getIncarnation(), mustReincarnate && answer.getJoins());
   }
 
   private Optional<Refused> objection(NodeAddress node, BelongingResponse answer) {

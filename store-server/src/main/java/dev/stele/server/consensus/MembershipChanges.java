@@ -378,6 +378,9 @@ final class MembershipChanges {
       NodeAddress node = step.newcomer().get();
       long beganNanos = ticker.nanos();
       JoinCheck.Verdict verdict = joinCheck.check(node, now);
+      if (verdict.reopens()) {
+        waiter.graceNanos = ticker.nanos() + JoinMonitor.SILENCE.toNanos();
+      }
       if (verdict.objection().isPresent()) {
         return refusedAfterGrace(waiter, verdict.objection().get(), ticker.nanos() - beganNanos);
       }
