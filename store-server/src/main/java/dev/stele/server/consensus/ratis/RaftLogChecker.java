@@ -132,12 +132,28 @@ public final class RaftLogChecker {
     return List.of();
   }
 
-  /** An older copy over newer files looks the same, but has forgotten votes. */
+  /**
+   * An interrupted second copy looks the same as a complete one, and so does an older copy over
+   * newer files. But they may lack entries or votes.
+   */
   private List<Segment> stale(List<Segment> segments) throws IOException {
     List<Segment> stale = StaleSegments.among(segments, durable);
-    if (!stale.isEmpty()
-        && VoteFile.isBefore(current, StaleSegments.end(segments.get(segments.size() - 1)))) {
+    if (stale.isEmpty()) {
+      return stale;
+    }
+    Segment last = segments.get(segments.size() - 1);
+    LogPosition end = StaleSegments.end(last);
+    if (VoteFile.isBefore(current, end)) {
       throw DamagedLogException.in(current, "this node's term and vote are older than its log");
+    }
+    boolean hasItsVote =
+        StaleSegments.predate(stale, durable, end.term())
+            || StoppedLog.nodes(raft).equals(List.of(node));
+    if (!hasItsVote || StaleSegments.isTorn(last)) {
+      throw DamagedLogException.in(
+          current,
+          "it has files of two copies, and the later copy may be incomplete. Copy the stopped"
+              + " node's directory again, with 'rsync -a --delete --checksum'");
     }
     return stale;
   }

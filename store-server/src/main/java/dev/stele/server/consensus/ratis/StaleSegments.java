@@ -52,6 +52,36 @@ final class StaleSegments {
     return stale;
   }
 
+  /**
+   * Whether the store or the saved term is past all {@code stale} segments, which shows that the
+   * later copy has replaced the files that keep their names.
+   */
+  static boolean predate(List<Segment> stale, LogPosition durable, long term) throws IOException {
+    for (Segment segment : stale) {
+      LogPosition end = end(segment);
+      boolean isOfEarlierTerm = end.index() >= 0 && end.term() < term;
+      if (!isOfEarlierTerm && Math.max(end.index(), segment.last()) >= durable.index()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Whether anything follows the last intact entry. */
+  static boolean isTorn(Segment segment) throws IOException {
+    try (RaftLogSegment file = RaftLogSegment.openReadOnly(segment.path())) {
+      long offset = RaftLogSegment.HEADER_BYTES;
+      while (offset < file.size()) {
+        Optional<Whole> whole = file.whole(offset);
+        if (whole.isEmpty()) {
+          return file.contentEnd(offset) > offset;
+        }
+        offset = whole.get().end();
+      }
+      return false;
+    }
+  }
+
   private static List<Segment> unbroken(List<Segment> all) {
     List<Segment> log = new ArrayList<>();
     List<Segment> before = List.of(all.get(all.size() - 1));

@@ -277,7 +277,7 @@ final class RaftLogCheckerTest {
     refused(1).hasMessageContaining("entry 1 is followed by entry 1");
   }
 
-  /** The first copy saw any part of the segment, and the store has applied any part of the log. */
+  /** The first copy saw any part of the segment, and the store has applied more since. */
   @Test
   void aSegmentUnderItsEarlierNameIsDeleted() throws IOException {
     Written closed = files.closed(0, 10, 10, 10);
@@ -287,6 +287,12 @@ final class RaftLogCheckerTest {
       for (int seen :
           new int[] {0, closed.offset(0), closed.offset(1), closed.end() - 1, closed.end()}) {
         Files.write(stale, Arrays.copyOf(closed.bytes(), seen));
+        int entries = (int) closed.offsets().stream().skip(1).filter(end -> end <= seen).count();
+        if (durable < entries) {
+          refused(durable).as("the vote may be as old as the store").hasMessageContaining("copy");
+          assertThat(stale).exists();
+          continue;
+        }
         check(durable);
         assertThat(RaftLogChecker.segments(files.current()))
             .extracting(RaftLogChecker.Segment::path)
@@ -306,6 +312,17 @@ final class RaftLogCheckerTest {
     assertThat(RaftLogChecker.segments(files.current()))
         .extracting(RaftLogChecker.Segment::path)
         .containsExactly(open.file());
+  }
+
+  @Test
+  void aSecondCopyThatEndsWithinARecordIsNoTornWrite() throws IOException {
+    files.open(0, 10);
+    files.closed(0, 10, 10);
+    Written open = files.open(2, 10, 10, 10);
+    for (int copied = open.offset(1) + 1; copied < open.offset(2); copied++) {
+      Files.write(open.file(), Arrays.copyOf(files.open(2, 10, 10, 10).bytes(), copied));
+      refused(2).hasMessageContaining("copy");
+    }
   }
 
   @Test
