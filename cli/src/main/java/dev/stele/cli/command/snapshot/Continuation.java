@@ -16,8 +16,10 @@ import java.util.Optional;
  */
 record Continuation(Verdict verdict, String key) {
   enum Verdict {
-    /** The log has the last writes of the backup, or has overwritten them. */
+    /** The log has the last write of the backup. */
     CONTINUES,
+    /** Nothing contradicts, but the backup's last write has left no trace in the log's facts. */
+    PLAUSIBLE,
     DIVERGES,
     /** The log lacks one of the last keys of the backup, but may have deleted it. */
     UNKNOWN
@@ -36,16 +38,20 @@ record Continuation(Verdict verdict, String key) {
       if (order <= 0 && !canFollow(logged.get(), saved.filter(any -> order == 0), revision)) {
         return new Continuation(Verdict.DIVERGES, logged.get().key());
       }
+      boolean lacksSaved = order > 0 || (order == 0 && logged.get().createRevision() > revision);
       if (order == 0 && logged.get().modRevision() <= revision) {
         shared = Math.max(shared, logged.get().modRevision());
-      } else if (order > 0 && saved.get().modRevision() > missing && !isLeased(saved.get())) {
+      } else if (lacksSaved && saved.get().modRevision() > missing && !isLeased(saved.get())) {
         missing = saved.get().modRevision();
         missingKey = saved.get().key();
       }
       logged = order <= 0 ? log.next() : logged;
       saved = order >= 0 ? backup.next() : saved;
     }
-    return new Continuation(missing > shared ? Verdict.UNKNOWN : Verdict.CONTINUES, missingKey);
+    if (missing > shared) {
+      return new Continuation(Verdict.UNKNOWN, missingKey);
+    }
+    return new Continuation(shared >= revision ? Verdict.CONTINUES : Verdict.PLAUSIBLE, "");
   }
 
   /** Whether one history can have {@code saved} at {@code revision}, and {@code logged} later. */
@@ -57,8 +63,10 @@ record Continuation(Verdict verdict, String key) {
     if (saved.isEmpty() || saved.get().createRevision() != logged.createRevision()) {
       return false;
     }
+    // Each later version needs a later revision.
+    long versions = logged.version() - saved.get().version();
     return logged.modRevision() > revision
-        ? logged.version() > saved.get().version()
+        ? versions > 0 && versions <= logged.modRevision() - revision
         : logged.modRevision() == saved.get().modRevision()
             && Arrays.equals(logged.body(), saved.get().body());
   }

@@ -98,12 +98,17 @@ final class SnapshotChoice {
         Collections.max(
             left,
             Comparator.comparingLong(Candidate::committed).thenComparingLong(Candidate::revision));
+    // Even a log that another file covers shows that the logs of earlier terms were superseded.
+    Candidate latest = Collections.max(left, Comparator.comparingLong(Candidate::term));
     reject(
         it -> !it.equals(certain) && it.revision() <= certain.committed(),
         "it ends no later than revision "
             + certain.committed()
             + ", which is committed in "
             + certain.name());
+    reject(
+        it -> !it.equals(certain) && it.term() > 0 && it.term() < latest.term(),
+        "its log ends in an earlier term than that of " + latest.name());
     if (left.size() > 1
         && left.stream().anyMatch(it -> it.term() == 0 && it.committed() < it.revision())) {
       throw new UndecidedException(
@@ -149,9 +154,12 @@ final class SnapshotChoice {
       found = Continuation.of(logged, saved);
     }
     switch (found.verdict()) {
-      case CONTINUES ->
+      case CONTINUES -> reject(backup::equals, log.name() + " has its last write, and later ones");
+      case PLAUSIBLE ->
           reject(
-              backup::equals, log.name() + " has its last writes, or later ones of the same keys");
+              backup::equals,
+              "%s is longer, and no fact contradicts. That is no proof: use %s if the recovered node was cut off before that file was saved"
+                  .formatted(log.name(), backup.name()));
       case DIVERGES ->
           reject(
               log::equals,

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,10 +49,15 @@ final class SnapshotChoiceTest {
         "abc term=2 | ab term=2 | restore one",
         "abc term=1 | ab | restore one",
         "abb term=1 | ab | restore one",
+        "abb term=1 | ab | That is no proof",
+        "abc term=1 | ab | one has its last write",
         "abA term=1 | ab | restore one",
         "ab | axy term=1 | restore one",
         "ab | axb term=1 | restore one",
         "abA | abbb term=1 | restore one",
+        "ab | aaab term=1 | restore one",
+        "abb | abxXb term=1 | restore one",
+        "ab | axXb term=1 | cannot choose: two lacks k/b",
         "abB term=1 | ab | cannot choose: one lacks k/b",
         "abc term=0 | ab | cannot choose: a recovered file has no term"
       })
@@ -65,6 +71,17 @@ final class SnapshotChoiceTest {
       assertThat(result.out()).as(result.err()).contains(verdict);
       assertThat(result.code()).isEqualTo(verdict.startsWith("cannot") ? 1 : 0);
     }
+  }
+
+  @Test
+  void aLogThatTheBackupCoversStillOutranksACutOffLeader() throws IOException {
+    write("old", "aaaa term=1");
+    write("next", "aa term=2");
+    write("backup", "aa");
+    CliRun cli = new CliRun();
+    cli.in(folder);
+    assertThat(cli.run("snapshot", "choose", "old", "next", "backup").out())
+        .contains("restore backup");
   }
 
   private void write(String name, String description) throws IOException {
