@@ -500,7 +500,10 @@ final class LifecycleDriver implements Lifecycle {
     lastObjection = objection;
     if (reason.requested()) {
       request.refuse(objection);
-    } else if (failure != null && !keepsData() && knownNodes.size() > 1) {
+    } else if (failure != null
+        && !keepsData()
+        && knownNodes.size() > 1
+        && SetAside.obstacle(directory.notes()).isEmpty()) {
       // A later start repairs the node, once the others have a quorum.
       failure = new StartException(String.valueOf(failure.getMessage()), failure);
     }

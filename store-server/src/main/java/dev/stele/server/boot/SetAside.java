@@ -79,8 +79,9 @@ public final class SetAside {
       if (part.isSeparate(root)) {
         return Optional.of(
             part.in(root)
-                + " is a link or a mount point. Stop the node, move node.json and the contents of"
-                + " raft/ and store/ away, delete the file CORRUPT, and start it");
+                + " is a link or a mount point. Check that the other voters have a quorum without"
+                + " this node. Then stop it, move node.json, CORRUPT and the contents of raft/ and"
+                + " store/ away, and start it. In a dispute, use `stele cluster replace` instead");
       }
     }
     return Optional.empty();

@@ -264,6 +264,13 @@ final class RejoinTest {
         .hasMessageContaining("stele cluster rejoin")
         .hasFieldOrPropertyWithValue("exitCode", 2);
     Files.move(evidence, folder.resolve("evidence"));
+    Path raft = data(2).resolve("raft");
+    Files.createSymbolicLink(raft, Files.move(raft, folder.resolve("disk")));
+    assertThatThrownBy(() -> cluster.restart(2))
+        .as("no restart sets a linked part aside")
+        .hasFieldOrPropertyWithValue("exitCode", 2);
+    Files.delete(raft);
+    Files.move(folder.resolve("disk"), raft);
     cluster.restart(2);
     awaitRepaired(2);
   }
