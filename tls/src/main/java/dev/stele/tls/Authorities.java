@@ -265,14 +265,27 @@ record Authorities(
     return path(chain, all).orElse(chain.subList(0, 1));
   }
 
+  /**
+   * The JDK builds no path to an expired certificate, but does to its name and key. Given both
+   * forms at once, it picks one at random, and a leaf that is itself trusted fails with the second.
+   */
   private static Optional<List<X509Certificate>> path(
-      List<X509Certificate> chain, List<X509Certificate> anchors) {
+      List<X509Certificate> chain, List<X509Certificate> cas) {
+    return build(chain, cas.stream().map(ca -> new TrustAnchor(ca, null)))
+        .or(() -> build(chain, cas.stream().map(Authorities::nameAndKey)));
+  }
+
+  private static TrustAnchor nameAndKey(X509Certificate ca) {
+    return new TrustAnchor(ca.getSubjectX500Principal(), ca.getPublicKey(), null);
+  }
+
+  private static Optional<List<X509Certificate>> build(
+      List<X509Certificate> chain, Stream<TrustAnchor> anchors) {
     X509CertSelector leaf = new X509CertSelector();
     leaf.setCertificate(chain.get(0));
     try {
       PKIXBuilderParameters parameters =
-          new PKIXBuilderParameters(
-              anchors.stream().flatMap(Authorities::anchors).collect(Collectors.toSet()), leaf);
+          new PKIXBuilderParameters(anchors.collect(Collectors.toSet()), leaf);
       parameters.setRevocationEnabled(false);
       parameters.addCertStore(
           CertStore.getInstance("Collection", new CollectionCertStoreParameters(chain)));
@@ -283,13 +296,6 @@ record Authorities(
     } catch (GeneralSecurityException noPath) {
       return Optional.empty();
     }
-  }
-
-  /** The JDK builds no path to an expired certificate, but does to its name and key. */
-  private static Stream<TrustAnchor> anchors(X509Certificate ca) {
-    return Stream.of(
-        new TrustAnchor(ca, null),
-        new TrustAnchor(ca.getSubjectX500Principal(), ca.getPublicKey(), null));
   }
 
   /** The trusted certificates, except those superseded by a renewal. */

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 import javax.security.auth.x500.X500Principal;
 
@@ -29,6 +30,7 @@ final class NameConstraints {
   private static final int DIRECTORY = 0xa4;
   private static final int URI_NAME = 0x86;
   private static final int ADDRESS = 0x87;
+  private static final Set<Integer> SUPPORTED = Set.of(EMAIL, DNS, DIRECTORY, URI_NAME, ADDRESS);
 
   private NameConstraints() {}
 
@@ -40,8 +42,9 @@ final class NameConstraints {
   static Optional<String> violation(X509Certificate ca, X509Certificate certificate) {
     try {
       for (Element subtrees : extension(ca, CONSTRAINTS)) {
+        boolean isCritical = ca.getCriticalExtensionOIDs().contains(CONSTRAINTS);
         for (Element name : names(certificate)) {
-          if (!allows(subtrees, name)) {
+          if ((isCritical || SUPPORTED.contains(name.tag)) && !allows(subtrees, name)) {
             return Optional.of(name.text());
           }
         }

@@ -234,6 +234,54 @@ final class OpenSslFilesTest {
     assertUsable(files(chain, "ca " + trusted));
   }
 
+  /** Active Directory's CAs constrain user principal names. */
+  @Test
+  void constraintOnAnUnsupportedTypeOfNameCountsOnlyIfItIsCritical() throws Exception {
+    String principal = "otherName:msUPN;UTF8:";
+    sign("ca", "ca", "root", 400, CA + "\nnameConstraints=permitted;" + principal + "@test");
+    sign("n0", "n0", "ca", 90, NODE.strip() + "," + principal + "n0@test");
+    assertUsable(files("n0", "ca"));
+    sign(
+        "ca",
+        "ca",
+        "root",
+        400,
+        CA + "\nnameConstraints=critical,permitted;" + principal + "@test");
+    assertThatThrownBy(() -> node(files("n0", "ca"))).hasMessageContaining("cannot be compared");
+  }
+
+  @Test
+  void expiredCertificateInABundleDoesNotHideAValidOne() throws Exception {
+    sign("ca", "ca", "root", 0, CA);
+    sign("renewed", "ca", "root", 400, CA);
+    sign("n0", "n0", "ca", 90, NODE + "authorityKeyIdentifier=keyid,issuer:always");
+    sign("lower", "lower", "ca", 400, CA);
+    sign("below", "n0", "lower", 90, NODE);
+    sign("stale", "n0", "root", 0, NODE);
+    openssl("x509 -req -in request -extfile extensions -signkey n0.key -days 90 -out self.crt");
+    openssl(P256 + " -out rekeyed.key");
+    openssl("req -x509 -days 400 -subj /CN=ca -key rekeyed.key -out rekeyed.crt");
+    sign("next", "n0", "rekeyed", 90, NODE);
+    for (String row :
+        List.of(
+            "n0:ca renewed",
+            "n0:ca n0",
+            "below lower ca:ca lower",
+            "self:stale self",
+            "next:ca rekeyed")) {
+      String[] parts = row.split(":", 2);
+      TlsContext node = node(files(parts[0], parts[1]));
+      // The JDK tries trust anchors in the order of their identity hashes.
+      for (int i = 0; i < 10; i++) {
+        assertThat(node.expired()).as(row).isEmpty();
+      }
+    }
+    for (String chain : List.of("n0", "n0 rekeyed", "n0 renewed")) {
+      assertThatThrownBy(() -> node(files(chain, "ca rekeyed")))
+          .hasMessageContaining("CN=ca expired at");
+    }
+  }
+
   @ParameterizedTest
   @CsvSource({"30, -1", "0, 30", "10, 30"})
   void connectionsEndWithTheCaOrItsGracePeriod(int caDays, int graceDays) throws Exception {
