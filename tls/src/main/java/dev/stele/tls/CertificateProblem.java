@@ -16,10 +16,13 @@ public final class CertificateProblem extends CertificateException {
   /** Java 23 and later prefix the message with the alert's name, in parentheses. */
   private static final Pattern ALERT = Pattern.compile("Received fatal alert: (\\w+)");
 
+  private static final String CERTIFICATE_ALERT = ".*certificate.*|unknown_ca";
+
   /** Alerts that occur only during a handshake, so the peer has not read a request. */
   private static final Pattern HANDSHAKE_ALERT =
       Pattern.compile(
-          ".*certificate.*|unknown_ca|access_denied|handshake_failure|decrypt_error"
+          CERTIFICATE_ALERT
+              + "|access_denied|handshake_failure|decrypt_error"
               + "|protocol_version|insufficient_security|no_application_protocol"
               + "|unrecognized_name|missing_extension");
 
@@ -53,7 +56,12 @@ public final class CertificateProblem extends CertificateException {
         String message = String.valueOf(tls.getMessage());
         Matcher alert = ALERT.matcher(message);
         if (alert.find() && HANDSHAKE_ALERT.matcher(alert.group(1)).matches()) {
-          return Optional.of(REFUSED + "\"" + alert.group(1) + "\"; its log says why");
+          String meaning =
+              alert.group(1).matches(CERTIFICATE_ALERT)
+                  ? ": certificate authentication failed"
+                  : "";
+          return Optional.of(
+              REFUSED + "\"" + alert.group(1) + "\"" + meaning + "; its log says why");
         }
         return Optional.of(
             NO_RECORD.matcher(message).find() ? WITHOUT_TLS : "TLS failed: " + message);

@@ -146,7 +146,8 @@ final class TlsCommandsTest {
     words.add("--endpoints=" + endpoint + ",127.0.0.1:" + FreePorts.find());
     words.addAll(List.of("--timeout=60s", "--ca", file("ca.crt"), "--cert", other + "/eve.crt"));
     Result refused = cli.run(words.toArray(String[]::new));
-    assertThat(refused.err()).contains("TLS_FAILED", "ended the handshake with");
+    assertThat(refused.err())
+        .contains("TLS_FAILED", "ended the handshake with", "authentication failed");
     assertThat(refused.code()).isEqualTo(ExitCode.UNAVAILABLE);
   }
 
