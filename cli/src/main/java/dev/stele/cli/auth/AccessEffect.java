@@ -268,7 +268,11 @@ final class AccessEffect {
       warnings.add(
           "cannot tell whether "
               + subject
-              + " matches a caller; if you can, deny its certificate file or its name");
+              + " matches a caller"
+              + (subject.startsWith(Permissions.PUBLIC_KEY)
+                  ? ""
+                  : ", and the holder of a JWT or certificate can re-encode it to change its hash")
+              + "; if you can, deny its certificate file or its name");
     }
   }
 

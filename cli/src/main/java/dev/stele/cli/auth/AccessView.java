@@ -193,6 +193,18 @@ final class AccessView {
         || usableBy(name).anyMatch(each -> !each.name().equals(CallerNames.ANONYMOUS));
   }
 
+  /** The wildcards and groups that are the only reason to take {@code name} for a caller. */
+  List<String> knownOnlyThrough(String name) {
+    return names(name) || name.equals(CallerNames.ANONYMOUS)
+        ? List.of()
+        : usableBy(name)
+            .map(Assignment::name)
+            .filter(to -> !to.equals(CallerNames.ANONYMOUS))
+            .distinct()
+            .limit(AccessWarnings.SHOWN_MAX)
+            .toList();
+  }
+
   /** Why no call can be made under {@code name}. */
   Optional<String> obstacle(String name) {
     return withoutCredential(name)

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.CallerName;
 import dev.stele.client.StoreClient;
+import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Parameters;
 
@@ -16,6 +19,8 @@ abstract class DenialSubcommand extends AccessChangeCommand {
       description =
           "A caller, or a certificate file, which covers every certificate with the same" + " key.")
   private String who = "";
+
+  private List<String> knownOnlyThrough = List.of();
 
   @Override
   final int work(StoreClient client) throws Exception {
@@ -33,6 +38,13 @@ abstract class DenialSubcommand extends AccessChangeCommand {
                     "NAME", "cannot deny " + found.name() + ": it is your own identity");
               }
               change(facts, found);
+              if (denies() && !found.isCertificate()) {
+                String owner = new Denials(facts).of(found).get(0).owner();
+                knownOnlyThrough =
+                    owner.isEmpty()
+                        ? List.of()
+                        : new AccessView(facts, Instant.now()).knownOnlyThrough(owner);
+              }
               if (found.others() > 0) {
                 warn(
                     who
@@ -47,10 +59,23 @@ abstract class DenialSubcommand extends AccessChangeCommand {
                 + subject.name()
                 + ", and every other certificate with its key"
             : "";
+    ObjectNode result =
+        Json.object().put("subject", line).put("denied", denies()).put("name", subject.name());
+    reportUnconfirmedName(result);
     return show(
-        reported(
-            Json.object().put("subject", line).put("denied", denies()).put("name", subject.name())),
+        reported(result),
         Printable.of(line + (denies() ? " is denied" : " is no longer denied") + whose));
+  }
+
+  /** It is no warning, or --strict could never deny a caller of a wildcard or a group. */
+  private void reportUnconfirmedName(ObjectNode result) {
+    if (!knownOnlyThrough.isEmpty()) {
+      knownOnlyThrough.forEach(result.putArray("knownOnlyThrough")::add);
+      note(
+          Printable.of(
+              "check the spelling: no grant names this caller, and other names keep their access through "
+                  + String.join(", ", knownOnlyThrough)));
+    }
   }
 
   abstract boolean denies();

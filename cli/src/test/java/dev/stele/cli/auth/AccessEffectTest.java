@@ -106,6 +106,7 @@ final class AccessEffectTest {
           grant/w=name jwt:i/x,role w|deny/b=jwt:i/x issued before 5000|issued since
           mode=open|deny/b=cn:bob|callers without a credential
           -|deny/b=sha256:#a|-
+          -|deny/b=sha256:#b|can re-encode it
           -|deny/b=key-sha256:#a|cannot tell
           deny/b=cn:x|deny/b=cn:bob|replaces the denial of cn:x
           deny/a=cn:bob; deny/b=cn:bob|deny/b|has another denial

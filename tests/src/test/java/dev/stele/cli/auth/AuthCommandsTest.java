@@ -252,6 +252,19 @@ final class AuthCommandsTest {
   }
 
   @Test
+  void denialSaysIfOnlyAWildcardMatchesTheName() {
+    did(NODE, "auth grant admin alice cn:carl 'cn:*'");
+    did(NODE, "auth mode enforce");
+    for (int i = 0; i < 2; i++) {
+      Result result = run("alice", "auth deny cn:bbo --strict -o json");
+      assertThat(result.code()).isZero();
+      assertThat(result.err()).contains("check the spelling", "through cn:*");
+      assertThat(result.out()).contains("\"knownOnlyThrough\":[\"cn:*\"]");
+      assertThat(run("alice", "auth deny cn:carl").err()).isEmpty();
+    }
+  }
+
+  @Test
   void certificateCommandsReportWhatEndsEarlyOrStaysValid() {
     String dir = "--dir=" + folder;
     assertThat(cli.run("cert", "client", "dave", dir, "--days=9999", "--strict").code())
