@@ -11,15 +11,19 @@ import dev.stele.proto.etcd.LeaseKeepAliveResponse;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.WatchGrpc;
+import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsFiles;
 import io.grpc.CallOptions;
+import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.TlsChannelCredentials;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Map;
@@ -43,23 +47,39 @@ final class AccessProbe implements AutoCloseable {
   private final String address;
   private final boolean isEtcd;
   private final TlsFiles files;
+  private final ChannelCredentials credentials;
   private final String token;
   private final ManagedChannel channel;
   private @Nullable Call watch;
   private @Nullable Call lease;
   private String renewal = "";
 
-  AccessProbe(String address, boolean isEtcd, TlsFiles files) throws IOException {
+  AccessProbe(String address, boolean isEtcd, TlsFiles files) throws Exception {
+    this(address, isEtcd, files, credentials(files));
+  }
+
+  private AccessProbe(
+      String address, boolean isEtcd, TlsFiles files, ChannelCredentials credentials) {
+    this.credentials = credentials;
     this.address = address;
     this.isEtcd = isEtcd;
     this.files = files;
     this.token = "";
-    TlsChannelCredentials.Builder tls =
-        TlsChannelCredentials.newBuilder().trustManager(files.authorities().toFile());
+    channel = Grpc.newChannelBuilder(address, credentials).build();
+  }
+
+  private static ChannelCredentials credentials(TlsFiles files) throws Exception {
+    SslContextBuilder tls = GrpcSslContexts.forClient().trustManager(files.authorities().toFile());
     if (files.certificate().isPresent()) {
-      tls.keyManager(files.certificate().get().toFile(), files.key().orElseThrow().toFile());
+      // Netty would encrypt the key for a key store, which is slow.
+      tls.keyManager(TlsContext.ofClient(files).keys());
     }
-    channel = Grpc.newChannelBuilder(address, tls.build()).build();
+    return NettySslContextChannelCredentials.create(tls.build());
+  }
+
+  /** A new connection with the same certificate. */
+  AccessProbe at(String address, boolean isEtcd) {
+    return new AccessProbe(address, isEtcd, files, credentials);
   }
 
   /** A caller with a token. It shares the connection of {@code other}, as behind a proxy. */
@@ -67,6 +87,7 @@ final class AccessProbe implements AutoCloseable {
     address = other.address;
     isEtcd = other.isEtcd;
     files = other.files;
+    credentials = other.credentials;
     channel = other.channel;
     this.token = token;
   }
@@ -126,8 +147,7 @@ final class AccessProbe implements AutoCloseable {
 
   /** A certificate is presented with a new connection, and a token with each call. */
   String newCall() throws Exception {
-    try (AccessProbe other =
-        token.isEmpty() ? new AccessProbe(address, isEtcd, files) : new AccessProbe(this, token)) {
+    try (AccessProbe other = token.isEmpty() ? at(address, isEtcd) : new AccessProbe(this, token)) {
       return other.write("a");
     }
   }

@@ -17,7 +17,9 @@ import com.nimbusds.jose.crypto.ECDSASigner;
 import com.nimbusds.jose.jwk.Curve;
 import com.nimbusds.jose.jwk.ECKey;
 import com.nimbusds.jose.jwk.gen.ECKeyGenerator;
-import dev.stele.cli.CliRun;
+import dev.stele.cli.Cli;
+import dev.stele.cli.Terminal;
+import dev.stele.client.StoreClient;
 import dev.stele.proto.etcd.AuthGrpc;
 import dev.stele.server.request.JwtVerifier;
 import dev.stele.server.testing.LocalCluster;
@@ -27,7 +29,12 @@ import dev.stele.tls.CertificateName;
 import dev.stele.tls.EtcdTls;
 import dev.stele.tls.PemFiles;
 import dev.stele.tls.TlsFiles;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -117,12 +124,16 @@ final class RevocationMatrixTest {
           new Way(TOKENS, "auth token rotate $ID", "the previous token stays valid"),
           new Way(TOKENS, "auth mode observe; auth revoke $ID $NAME", "the mode is observe"));
 
+  /** Rows take turns with this user, because a node hashes the same password only once. */
+  private static final String SHARED_USER = "shared";
+
   private static final Duration DAY = Duration.ofDays(1);
 
   @TempDir private static Path directory;
   private static LocalCluster cluster;
   private static LocalRelay relay;
   private static TlsFiles admin;
+  private static StoreClient client;
   private static CertificateIssuer sharedCa;
   private static AccessProbe nativeAdmin;
   private static AccessProbe etcdAdmin;
@@ -165,6 +176,12 @@ final class RevocationMatrixTest {
             .set("etcd.client-ca", clients)
             .start()
             .ready();
+    client =
+        StoreClient.builder()
+            .endpoints(cluster.endpoints().get(0))
+            .requestTimeout(TIMEOUT)
+            .tls(admin.authorities(), admin.certificate().orElseThrow(), admin.key().orElseThrow())
+            .build();
     nativeAdmin = new AccessProbe(cluster.endpoints().get(0), false, admin);
     etcdAdmin = new AccessProbe(cluster.etcdEndpoints().get(0), true, admin);
     withoutCertificate =
@@ -173,13 +190,12 @@ final class RevocationMatrixTest {
             true);
   }
 
-  private static List<AccessProbe> connect(TlsFiles files, boolean alsoNative) throws IOException {
-    List<AccessProbe> all = new ArrayList<>();
-    all.add(new AccessProbe(cluster.etcdEndpoints().get(0), true, files));
-    all.add(new AccessProbe(relay.address("etcd"), true, files));
+  private static List<AccessProbe> connect(TlsFiles files, boolean alsoNative) throws Exception {
+    AccessProbe first = new AccessProbe(cluster.etcdEndpoints().get(0), true, files);
+    List<AccessProbe> all = new ArrayList<>(List.of(first, first.at(relay.address("etcd"), true)));
     if (alsoNative) {
-      all.add(new AccessProbe(cluster.endpoints().get(0), false, files));
-      all.add(new AccessProbe(relay.endpoint(), false, files));
+      all.add(first.at(cluster.endpoints().get(0), false));
+      all.add(first.at(relay.endpoint(), false));
     }
     return all;
   }
@@ -188,6 +204,7 @@ final class RevocationMatrixTest {
   static void stop() {
     rows.forEach(Row::close);
     withoutCertificate.forEach(AccessProbe::close);
+    client.close();
     nativeAdmin.close();
     etcdAdmin.close();
     relay.close();
@@ -202,6 +219,31 @@ final class RevocationMatrixTest {
 
   private static void permit(String name, String body) {
     cluster.node(0).putPermission(name, body, TIMEOUT).join();
+  }
+
+  /** Returns standard error. The commands share a client, which saves each a TLS handshake. */
+  private static String stele(String... arguments) {
+    StoreClient keptOpen =
+        (StoreClient)
+            Proxy.newProxyInstance(
+                StoreClient.class.getClassLoader(),
+                new Class<?>[] {StoreClient.class},
+                (proxy, method, values) ->
+                    method.getName().equals("close") ? null : method.invoke(client, values));
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    Terminal terminal =
+        new Terminal(
+            new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8),
+            new PrintStream(err, true, StandardCharsets.UTF_8),
+            InputStream.nullInputStream(),
+            Map.of(),
+            directory,
+            false,
+            (endpoints, timeout) -> keptOpen);
+    int code = Cli.run(terminal, arguments);
+    String said = err.toString(StandardCharsets.UTF_8);
+    assertThat(code).as(said).isZero();
+    return said;
   }
 
   private static void awaitRelay() {
@@ -239,7 +281,7 @@ final class RevocationMatrixTest {
     Row(Kind kind, Way way, String id) {
       this.kind = kind;
       this.way = way;
-      this.id = id;
+      this.id = kind == Kind.PASSWORD && !way.takesTime() ? SHARED_USER : id;
     }
 
     void run() throws Exception {
@@ -298,6 +340,9 @@ final class RevocationMatrixTest {
                   + (way.steps().equals(EXPIRY) ? " until " + end.toEpochMilli() : ""));
         }
         case PASSWORD -> {
+          stele("auth", "revoke", "admin", name);
+          stele("delete", "stele-auth/token/" + id);
+          stele("delete", "stele-auth/deny/", "--prefix");
           String user = "name: '" + id + "' password: 'example'";
           etcdAdmin.field(AuthGrpc.getUserAddMethod(), user, "header");
           token = etcdAdmin.field(AuthGrpc.getAuthenticateMethod(), user, "token");
@@ -386,22 +431,10 @@ final class RevocationMatrixTest {
                 "name: '" + id + "' password: 'other'",
                 "header");
         default -> {
-          Stream<String> options =
-              Stream.of(
-                  "--timeout=30s",
-                  "--endpoints=" + cluster.endpoints().get(0),
-                  "--ca=" + admin.authorities(),
-                  "--cert=" + admin.certificate().orElseThrow());
-          CliRun.Result result =
-              new CliRun()
-                  .in(directory)
-                  .run(
-                      Stream.concat(
-                              Stream.of(step.split(" ", -1)).map(word -> word.replace('_', ' ')),
-                              options)
-                          .toArray(String[]::new));
-          assertThat(result.code()).as(result.err()).isZero();
-          return result.err();
+          return stele(
+              Stream.of(step.split(" ", -1))
+                  .map(word -> word.replace('_', ' '))
+                  .toArray(String[]::new));
         }
       }
       return "";
