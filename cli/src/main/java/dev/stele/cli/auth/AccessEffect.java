@@ -108,6 +108,10 @@ final class AccessEffect {
         Stream.concat(Stream.of(name), others)
             .filter(each -> after.obstacle(each).isEmpty())
             .toList()) {
+      if (warnings.size() > AccessWarnings.SHOWN_MAX) {
+        // There can be one for each pair of a caller and a group.
+        return;
+      }
       if (!after.permissions.isEnforced()) {
         warnings.add(
             "the mode is "

@@ -31,7 +31,7 @@ public final class AccessWarnings {
     warnings.clear();
     warnings.addAll(found.subList(0, Math.min(found.size(), SHOWN_MAX)));
     if (found.size() > SHOWN_MAX) {
-      warnings.add("and " + (found.size() - SHOWN_MAX) + " more");
+      warnings.add("and at least " + (found.size() - SHOWN_MAX) + " more");
     }
     if (strict && !warnings.isEmpty()) {
       throw CliException.badInput("--strict", String.join("; ", warnings))

@@ -184,6 +184,16 @@ final class AccessEffectTest {
   }
 
   @Test
+  void warningsDoNotMultiplyWithCallersAndGroups() {
+    List<String> grants = new ArrayList<>();
+    for (int i = 0; i < 50; i++) {
+      grants.add("grant/g%1$s=name jwt:i/u%1$s,name jwt:i/@g%1$s,role w,role admin".formatted(i));
+    }
+    assertThat(warnings(String.join("; ", grants), "role/w"))
+        .hasSizeBetween(AccessWarnings.SHOWN_MAX + 1, 100);
+  }
+
+  @Test
   void secondRunWarnsAgain() {
     AuthFacts facts = facts("deny/x=cn:x; grant/w=name cn:b*,name token:none,role w");
     new Denials(facts).add(Subject.named("cn:x"));
