@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +59,7 @@ public final class OwnPlace {
   private final AtomicReference<BelongingResponse> heard =
       new AtomicReference<>(BelongingResponse.getDefaultInstance());
 
+  private final AtomicBoolean warned = new AtomicBoolean();
   private @Nullable Long stoppedNanos;
 
   OwnPlace(
@@ -128,9 +130,34 @@ public final class OwnPlace {
 
   /** While its peers have a leader, a node that has moved waits until that one calls it. */
   private void arriveIfLeaderless(List<BelongingResponse> answers) {
-    if (!answers.isEmpty() && answers.stream().noneMatch(BelongingResponse::getHasLeader)) {
+    String self = identity.memberId();
+    List<String> voters = raft.cluster().members().voters().stream().map(NodeAddress::id).toList();
+    List<MoveRules.Witness> witnesses =
+        answers.stream()
+            .filter(it -> !it.getMember().equals(self) || MoveRecorder.takesPart(raft, it))
+            .map(it -> new MoveRules.Witness(it.getMember(), it.getHasLeader(), knowsAddress(it)))
+            .toList();
+    if (MoveRules.mayCampaign(self, isEdited(), voters, witnesses)) {
       raft.arrived();
+    } else if (raft.isArriving()
+        && !witnesses.isEmpty()
+        && witnesses.stream().noneMatch(MoveRules.Witness::hasLeader)
+        && !warned.getAndSet(true)) {
+      LOG.atWarn()
+          .addKeyValue("node", self)
+          .log(
+              "this node has new addresses, and does not campaign because it may be a copy. Start"
+                  + " the other voters, or list these addresses in a peer's cluster.nodes");
     }
+  }
+
+  /** A peer up to release 1.0.0 does not say, and a move there means that all settings have it. */
+  private boolean knowsAddress(BelongingResponse answer) {
+    return answer.hasAddress()
+        ? answer.getAddressesList().stream()
+            .map(MoveRecorder::decode)
+            .anyMatch(moves.configured()::equals)
+        : !answer.getMember().equals(identity.memberId());
   }
 
   /** The peers, and any other address that the cluster has for this node. */

@@ -72,6 +72,7 @@ final class BelongingAnswer {
   private void locate(Moves moves, BelongingRequest request) {
     response
         .setAddress(encode(moves.configured()))
+        .addAllAddresses(context.nodes().stream().map(BelongingAnswer::encode).toList())
         .setLastIndex(moves.lastIndex())
         .setLogClusterId(moves.clusterId())
         .setCallerCommit(moves.committedBy(request.getRaftId()))
@@ -141,7 +142,7 @@ final class BelongingAnswer {
         && members.index() >= 0
         && !(lifecycle.state() instanceof State.Quarantined)) {
       response.setConfigurationIndex(members.index());
-      context.nodes().forEach(node -> response.addNodes(node.id()).addAddresses(encode(node)));
+      context.nodes().forEach(node -> response.addNodes(node.id()));
       membership.repairs().ifPresent(repairs -> response.addAllRaftIds(repairs.raftIds()));
     }
   }

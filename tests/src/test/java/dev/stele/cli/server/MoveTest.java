@@ -60,8 +60,15 @@ final class MoveTest {
     }
 
     List<NodeAddress> all = IntStream.range(0, 3).mapToObj(MovedConfigs::elsewhere).toList();
-    IntStream.range(0, 3).parallel().forEach(cluster::kill);
-    IntStream.range(0, 3).forEach(node -> restart(node, all));
+    List.of(1, 2, 0).forEach(cluster::kill);
+    cluster.restart(1);
+    restart(0, List.of(all.get(0)));
+    // For all that these two know, the original of n0 has a quorum with n2.
+    await().during(Duration.ofSeconds(6)).atMost(TIMEOUT).until(this::requireNoLeader);
+    List.of(0, 1).forEach(cluster::kill);
+    List.of(0, 1).forEach(node -> restart(node, all));
+    cluster.awaitLeader(TIMEOUT);
+    restart(2, all);
     cluster.mend();
     awaitVoters(cluster.add(TIMEOUT), all);
     cluster.mend();
@@ -101,6 +108,11 @@ final class MoveTest {
     succeed(admin, "cluster transfer n3");
     cluster.mend();
     awaitVoters(2, List.of(at));
+  }
+
+  private boolean requireNoLeader() {
+    assertThat(cluster.leader()).isEmpty();
+    return true;
   }
 
   private void succeed(TlsFiles admin, String command) {

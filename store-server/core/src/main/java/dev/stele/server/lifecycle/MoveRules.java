@@ -3,6 +3,7 @@ package dev.stele.server.lifecycle;
 
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -44,6 +45,31 @@ public final class MoveRules {
     return own.lastIndex() < committed
         ? Optional.of(copy("the same node has stored later entries at another address"))
         : Optional.empty();
+  }
+
+  /**
+   * What a node at a new address has heard from another member, or from its own old address.
+   *
+   * @param knowsAddress whether that member calls the node at the new address, or is the node
+   *     itself
+   */
+  public record Witness(String id, boolean hasLeader, boolean knowsAddress) {}
+
+  /**
+   * Whether a node at a new address may campaign before a leader has called it. A silent voter may
+   * have a quorum with the original, unless an operator has told a peer of the move.
+   *
+   * @param isEdited false if its settings may always have differed from the log, as behind a proxy
+   */
+  public static boolean mayCampaign(
+      String self, boolean isEdited, List<String> voters, List<Witness> witnesses) {
+    if (witnesses.isEmpty() || witnesses.stream().anyMatch(Witness::hasLeader)) {
+      return false;
+    }
+    List<String> heard = witnesses.stream().map(Witness::id).toList();
+    boolean heardAll = voters.stream().allMatch(id -> id.equals(self) || heard.contains(id));
+    return witnesses.stream().anyMatch(Witness::knowsAddress)
+        || (!heard.contains(self) && (heardAll || !isEdited));
   }
 
   private static Damage copy(String evidence) {
