@@ -113,6 +113,31 @@ final class LauncherIT {
   }
 
   @Test
+  void aRebuiltTreeDoesNotUseItsOldCache() throws Exception {
+    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
+    makeTree("tree");
+    assertThat(run("tree/stele", "C", "dev")).contains("-XX:SharedArchiveFile=");
+    editAfterTheBuild("class A { int b; }");
+    assertThat(run("tree/stele", "C", "get")).doesNotContain("-XX:SharedArchiveFile=");
+  }
+
+  @Test
+  void anUpgradeInPlaceDoesNotUseTheOldCacheEvenIfArchivingFails() throws Exception {
+    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
+    write("lib/stele-cli-1.jar", "");
+    date("lib/stele-cli-1.jar", 1_000);
+    Files.createDirectories(folder.resolve("bin"));
+    Files.copy(LAUNCHER, folder.resolve("bin/stele"));
+    assertThat(run("bin/stele", "C", "get")).contains("-XX:SharedArchiveFile=");
+
+    // An unpacked jar has the time of its build, which can precede the cache's.
+    Files.move(folder.resolve("lib/stele-cli-1.jar"), folder.resolve("lib/stele-cli-2.jar"));
+    script("jdk/bin/java", "echo \"$@\"");
+    assertThat(run("bin/stele", "C", "get")).doesNotContain("-XX:SharedArchiveFile=");
+    assertThat(said()).contains("archiving classes");
+  }
+
+  @Test
   void treeIsRebuiltOnContentChangeInAnyLocation() throws Exception {
     makeTree("tree");
     run("tree/stele", "C", "get");
