@@ -87,6 +87,10 @@ final class ControllersPageTest {
       }
       assertThatThrownBy(() -> store.facts().declare(Kinds.json("new"), KindPolicy.json()).join())
           .hasMessageContaining("ask an admin to run `stele kind set new --type json`");
+      KindPolicy control = store.facts().declare(Kinds.json("control"), KindPolicy.json()).join();
+      assertThat((long) control.maxBodyBytes() * control.maxFacts())
+          .as("what a tenant can store outside its quota")
+          .isLessThan(128L << 20);
       onlyTheUsersOfAKindGetItsPolicy(cluster);
     }
   }
