@@ -168,7 +168,7 @@ public final class StoreClientBuilder {
   /**
    * Sets the executor that completes futures and runs list visitors. By default the client uses its
    * own threads, and starts more while callbacks block. The client does not shut down your
-   * executor.
+   * executor. A thread that waits for a future without callbacks may decode the response itself.
    *
    * <p>Your executor may block or reject tasks; a rejected callback runs on the client's threads.
    *
