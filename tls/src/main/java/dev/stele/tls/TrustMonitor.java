@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Repeats the handshake's certificate check for open connections, after the files have changed or a
  * certificate has expired. Thread-safe.
+ *
+ * <p>It closes connections only after a second reload, because a file that is cut between two CAs
+ * looks like a removal.
  */
 final class TrustMonitor {
   /**

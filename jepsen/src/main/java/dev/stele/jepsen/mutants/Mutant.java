@@ -30,6 +30,11 @@ import org.jboss.byteman.agent.Main;
 /**
  * An injected bug, with the workload and the fault that should expose it. The file that injects it
  * has the same name: a Byteman rule, or a C library that is preloaded into the server.
+ *
+ * <p>To add one, give it an entry here, and {@code NAME.btm} or {@code NAME.c} in the resource
+ * directory {@code dev/stele/jepsen/mutants}. A rule that changes behavior must call {@code acts()}
+ * as its last condition. If a mutant survives, improve the workload, fault or checker in a way that
+ * is not specific to that bug.
  */
 public enum Mutant {
   READ_UNCONFIRMED(

@@ -29,6 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>Each case prints a line such as {@code ok etcd-grpc etcdserverpb.KV/Put large slow-request}.
  * {@code -Dmemory.only=REGEX} makes {@link #mixesOfAllMethodsAreAccounted} run just the matching
  * cases, one method at a time. {@code -Dmemory.bytes} sets the size of each load.
+ *
+ * <p>It holds up to 1,000 calls at a time, with clients that send or read slowly, a paused apply
+ * thread, or a full pool.
+ *
+ * <p>Live heap and direct memory may grow by at most 1.25 times the growth of {@code
+ * stele_memory_used_bytes}, plus 1 MiB, and the pool must return to its baseline afterwards. The
+ * oracle turns off Netty's buffer pools, and uses neither TLS nor authentication.
  */
 @Tag("integration")
 @EnabledOnOs(OS.LINUX)

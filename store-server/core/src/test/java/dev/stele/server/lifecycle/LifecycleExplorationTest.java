@@ -20,7 +20,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Drives the real state machines over a model of Raft: see docs/internals/testing.md. */
+/**
+ * Drives the real state machines over a model of Raft: see docs/internals/testing.md.
+ *
+ * <p>An accident is a crash, also between two effects; a partition; a lost, rolled-back or damaged
+ * disk; a volume that is missing and returns; an addition, a removal, the return of a removed id, a
+ * restore, or a forced new cluster. It can come between any two steps.
+ *
+ * <p>With up to two accidents, the other steps run in every order. With three, Raft's steps run
+ * first, then repairs, then peer queries, and the faults end in any order once no step remains.
+ * Five nodes run in random order, with a step for each message. Except with three accidents, a node
+ * can also move or be copied. A violation prints a counterexample with the fewest accidents and
+ * steps.
+ */
 final class LifecycleExplorationTest {
   private static final Path DOCS = Path.of("../../docs");
   private static final Scenario THREE = Scenario.of(3);

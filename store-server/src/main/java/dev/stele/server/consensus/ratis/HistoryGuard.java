@@ -31,6 +31,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Keeps a node from mixing two histories that have the same Raft group: after other nodes were
  * wiped or put back to an old disk, or after one file was restored twice. Any thread.
+ *
+ * <p>Each restore has its own epoch, but two restores of one file share a Raft group. Until the
+ * epoch is chosen, terms tell them apart. A restored node's first Raft term is the snapshot's age
+ * in tenths of a second. The later restore therefore has the higher terms, and a member of the
+ * earlier one finds that its log conflicts. A restored node that has had no leader votes for no log
+ * from before its own restore.
  */
 final class HistoryGuard implements TransportSettings.HistoryCheck {
   /** A refused peer calls again within this time, unless it was stopped. */

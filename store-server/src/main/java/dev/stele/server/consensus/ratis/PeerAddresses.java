@@ -22,6 +22,13 @@ import org.slf4j.LoggerFactory;
  * Decides at which addresses this node calls each member, for Raft and for all other calls. Of this
  * node's settings and the log, the one that changed later wins. So an edit takes effect without a
  * quorum, and an outdated entry does not hide a member that has moved. Any thread.
+ *
+ * <p>A move gets an index only if the member's own entry was edited, or an admin asked for it. So
+ * nodes that have always used different addresses for one peer keep them.
+ *
+ * <p>Ratis skips a change with equal ids and priorities, so each move switches the priority of all
+ * members between 0 and 1. An open Raft connection stays open, so that a member helps to commit an
+ * {@code etcdctl member update} before its restart.
  */
 public final class PeerAddresses {
   private static final Logger LOG = LoggerFactory.getLogger(PeerAddresses.class);

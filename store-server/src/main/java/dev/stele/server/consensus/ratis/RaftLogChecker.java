@@ -38,6 +38,9 @@ import org.slf4j.LoggerFactory;
  * not contain the entries that led to it. In that case the whole old log is removed. It lacks a
  * committed entry or has a conflicting one, and nothing after such an entry was ever promised to
  * anyone.
+ *
+ * <p>Ratis writes records in order over zeros, and syncs before it acknowledges. A torn write
+ * therefore leaves zeros, whereas a later bit flip leaves a complete record with a bad checksum.
  */
 public final class RaftLogChecker {
   /** Where Ratis keeps the last configuration that it applied. */

@@ -24,6 +24,11 @@ import org.jspecify.annotations.Nullable;
  * before it builds such a message, and keeps the content of the latest file in memory. If that
  * content is already synced, nothing is done. So a vote costs one sync, and a heartbeat none. Any
  * thread.
+ *
+ * <p>Terms that a node has only learned matter too. Of five nodes, D learns term 5 from leader A
+ * and acknowledges an entry, which commits on A, B and D. If D loses power and forgets term 5, then
+ * E, the leader of term 4, can overwrite the entry on D and win term 6 with C and D. The
+ * acknowledged entry is lost.
  */
 final class VoteSync {
   private final DurableFiles disk;

@@ -6,6 +6,10 @@ package dev.stele.server.storage.rocks;
  * its input, so levels and files are small enough for the largest one to fit the reserve.
  *
  * @param reserveBytes 0 if there is none
+ *     <p>Large values are rewritten about twice. Facts are compacted after 16 flushes or 128 MiB,
+ *     instead of RocksDB's four flushes. The price is a filter check in more files for each lookup.
+ *     <p>Reclaiming waits for a rewrite when it has used an eighth of a low disk's free space,
+ *     because it writes each deleted key twice more.
  */
 public record SpaceLimits(long reserveBytes) {
   private static final long MIB = 1 << 20;

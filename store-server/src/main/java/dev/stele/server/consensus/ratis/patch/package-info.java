@@ -1,5 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Access to private members of Ratis. docs/internals/ratis-patches.md lists every use. */
+/**
+ * Access to private members of Ratis. docs/internals/ratis-patches.md lists every use.
+ *
+ * <p>These are the causes in Ratis 3.3.0, and the fixes to propose there.
+ *
+ * <p><b>A commit is applied 100 ms late.</b> {@code AwaitForSignal.signal} sets the old flag and
+ * installs a cleared one, so a signal without a waiter is lost. {@code
+ * StateMachineUpdater.waitForCommit} checks the commit index and then waits, without a common lock.
+ * A commit in between is applied only after the wait's 100 ms timeout. Fix: let the waiter clear
+ * the flag.
+ *
+ * <p><b>A stale configuration blocks elections.</b> {@code VoteContext.checkConf} rejects a
+ * candidate that the voter's own configuration lacks, and {@code decideVote} rejects every
+ * candidate at a listener. Stop a voter, add a node, and then lose the leader so that the quorum
+ * needs both. If the new node has the longer log, neither can win, and no leader is left to update
+ * the stale voter. Fix: vote regardless of the voter's configuration, as in section 4.1 of Ongaro's
+ * dissertation.
+ *
+ * <p><b>Listeners never count as caught up.</b> {@code LeaderStateImpl.checkStaging} calls {@code
+ * catchUp} only for peers that pass {@code containsInConf(id)}, which means voters. Add a listener
+ * and promote it: it stays marked as bootstrapping. {@code onFollowerTerm} ignores its terms, the
+ * next change waits for it, and if that change fails, {@code ConfigurationStagingState.fail} stops
+ * its sender for the rest of the term. Fix: include listeners in that filter.
+ *
+ * <p><b>A promotion can deadlock.</b> When a listener receives a configuration, {@code
+ * ServerState.updateConfiguration} joins {@code changeToFollowerAndPersistMetadata} under the
+ * server's lock. That future waits for the old {@code FollowerState} thread. If the thread has just
+ * woken up, it is waiting for the same lock in {@code runImpl}. Fix: join after releasing the lock,
+ * as {@code appendEntriesAsync} does.
+ *
+ * <p><b>A leaving voter shuts down.</b> A voter that the joint configuration removes stays a
+ * follower. If the leader fails, it campaigns, gets {@code NOT_IN_CONF} in {@code LeaderElection},
+ * and shuts its server down. The old half of the configuration may need its vote, so the change and
+ * all elections stall. Fix: do not campaign outside the new configuration, and shut down only after
+ * the removal commits.
+ *
+ * <p><b>A node restarts without a role.</b> {@code RaftServerImpl.start} starts a voter only if it
+ * is in both halves of the configuration. Restart a node whose last entry is the joint
+ * configuration that promotes or removes it. It stays in {@code STARTING}, and neither votes nor
+ * campaigns until a leader contacts it, although electing one may need it. Fix: start any node that
+ * is in either half.
+ *
+ * <p><b>A follower forgets configurations.</b> {@code appendEntriesAsync} registers an append's
+ * configurations before the log truncates conflicting entries. The truncation calls {@code
+ * notifyTruncatedLogEntry}, which removes all configurations from that index on, including the new
+ * ones. Also, {@code updateConfiguration} removes those from an append's first index on, even if
+ * the append only repeats earlier entries. The log keeps both, but the node counts votes in an
+ * older configuration. Fix: update them after the log has changed, and only for entries that it
+ * really replaced.
+ *
+ * <p><b>No winner can lead during a promotion.</b> In the joint configuration, a promoted node is
+ * an old listener and a new voter. If the leader fails then, the winner's {@code LeaderStateImpl}
+ * constructor adds a sender for each role, and {@code SenderList.addAll} throws for the duplicate
+ * id. Every later winner fails in the same way. Fix: skip listeners that are also voters.
+ *
+ * <p><b>A change never times out under writes.</b> {@code EventProcessor} calls {@code
+ * checkStaging} only when its queue is idle, or the new node has acknowledged an append. Add an
+ * unreachable node while clients write: commit events keep the queue busy, the staging timeout
+ * never fires, and all other changes are refused. Fix: check it on a timer.
+ */
 @NullMarked
 package dev.stele.server.consensus.ratis.patch;
 

@@ -42,6 +42,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Ratis' own thread for each follower does what may block: it looks after heartbeats and the
  * follower's health, reads entries back that are not in memory any more, steps down for a later
  * term, and notifies a follower that needs what was purged.
+ *
+ * <p>Ratis's thread for each follower never takes Ratis's lock, which Ratis holds while it waits
+ * for that thread.
  */
 final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeline.Leading {
   private static final long SHORTEST_TICK_MILLIS = 5;

@@ -38,6 +38,9 @@ import org.slf4j.LoggerFactory;
  * </ol>
  *
  * <p>A removed node cannot disturb the cluster, because a node that has a leader refuses pre-votes.
+ *
+ * <p>A candidate that is two or more changes behind cannot win: the change after its own was
+ * committed, by a majority that overlaps the candidate's and has an entry that it lacks.
  */
 final class VoteRule {
   private static final Logger LOG = LoggerFactory.getLogger(VoteRule.class);
