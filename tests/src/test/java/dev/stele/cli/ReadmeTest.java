@@ -11,6 +11,7 @@ import dev.stele.server.testing.FreePorts;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.net.URLClassLoader;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,15 +47,12 @@ final class ReadmeTest {
     for (String guide : List.of("java", "embedding", "testing")) {
       blocks.addAll(PageCode.blocks(PageCode.page("docs/guides/" + guide + ".md")));
     }
-    List<String> tested = new ArrayList<>(blocks);
-    // ControllersPageTest runs these.
-    tested.addAll(PageCode.blocks(PageCode.page("docs/guides/controllers.md")));
-    assertThat(tested).as("the guides have the README's examples unchanged").containsAll(ofReadme);
+    ofReadme.stream().filter(block -> !blocks.contains(block)).forEach(blocks::add);
   }
 
   @Test
   void allOfItIsTriedHere() {
-    assertThat(blocks).hasSize(4);
+    assertThat(blocks).hasSize(6);
     assertThat(theOneWith(READERS_CLUSTER)).isNotEqualTo(theOneWith("StoreServer.start"));
   }
 
@@ -69,7 +67,7 @@ final class ReadmeTest {
   }
 
   @Test
-  void clientExampleWritesAsDescribed() throws Exception {
+  void clientExamplesBehaveAsDescribed() throws Exception {
     try (LocalCluster cluster = LocalCluster.start(3)) {
       String endpoints = String.join(",", cluster.endpoints());
       code().run(theOneWith(READERS_CLUSTER).replace(READERS_CLUSTER, "\"" + endpoints + "\""));
@@ -79,7 +77,31 @@ final class ReadmeTest {
         assertThat(web.body()).isEqualTo(DesiredState.replicas(5));
         assertThat(web.version()).isEqualTo(2);
       }
+      assertThat(firstLine(theOneWith("store.lock("), endpoints))
+          .matches("locked with fencing token \\d+");
+      assertThat(firstLine(theOneWith("store.controller("), endpoints))
+          .isEqualTo("scale prod/web to 5");
     }
+  }
+
+  /** Runs an example until it prints a line, and returns that line. */
+  private String firstLine(String block, String endpoints) throws Exception {
+    String code =
+        block
+            .replace("127.0.0.1:7400", endpoints)
+            .replace("System.out.println(", "line.complete(")
+            .replace(
+                "Thread.sleep(Long.MAX_VALUE)",
+                "line.get(1, java.util.concurrent.TimeUnit.MINUTES)");
+    Path output = directory.resolve("output");
+    code()
+        .run(
+            "var line = new java.util.concurrent.CompletableFuture<String>();\n"
+                + code
+                + "java.nio.file.Files.writeString(java.nio.file.Path.of(\""
+                + output
+                + "\"), line.getNow(\"\"));");
+    return Files.readString(output);
   }
 
   @Test
@@ -88,8 +110,8 @@ final class ReadmeTest {
     String code =
         theOneWith("StoreServer.start")
             .replace("Path.of(\"data\")", "Path.of(\"" + data + "\")")
-            .replace("ports(7400)", "ports(" + FreePorts.findRow(3) + ")");
-    assertThat(code).doesNotContain("ports(7400)", "\"data\"");
+            .replace("ports(7500)", "ports(" + FreePorts.findRow(3) + ")");
+    assertThat(code).doesNotContain("ports(7500)", "\"data\"");
     code().run(code);
     code().run(code);
     assertThat(data.resolve("node.json")).exists();

@@ -26,6 +26,13 @@ import org.slf4j.LoggerFactory;
  * The application's embedded node. It starts before the client and stops after it, and restarts
  * after a fatal error, as a service manager would restart a server process. If its directory has
  * lost the data, it waits until the data is back. Thread-safe.
+ *
+ * <p>The wait prevents the node from forming a new, empty cluster. A new process cannot know that
+ * there was data, unless {@code cluster.join} is set. With that setting the node does restart, and
+ * the other nodes take it back. Stop the application before you put data back.
+ *
+ * <p>If a cluster was ever formed under the mount point of the data volume, the node restarts on
+ * that cluster when the volume is unmounted.
  */
 public final class SteleNode implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);

@@ -57,6 +57,20 @@ import org.slf4j.LoggerFactory;
  * not exit. If it cannot continue safely, for example because its disk fails, one of its threads
  * dies or the heap is exhausted, it stops, and the program continues. {@link #whenStopped} and
  * {@link #fault} report the cause. Restart it on the same data directory.
+ *
+ * <p>Start the nodes of one JVM from one class loader. If a copy of Stele in another class loader
+ * tries a running node's directory, it is refused, but the operating system then releases that
+ * node's lock on the directory.
+ *
+ * <p>From Java 21 on, the node's class loader can be unloaded after {@code close()}, but not if the
+ * node has ever transferred leadership: idle threads of Ratis then hold it. So restart the JVM of a
+ * three-node application instead of redeploying into it.
+ *
+ * <p>{@code Options.withOpenTelemetry} and {@code Options.withMeters} take library types, so they
+ * need the unshaded {@code stele-server}. With that artifact, your versions of its libraries must
+ * be at least Stele's, and you should set the logger {@code org.apache.ratis} to {@code WARN}.
+ *
+ * <p>Connections between nodes ignore the JVM's proxy settings.
  */
 public final class StoreServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StoreServer.class);
