@@ -44,6 +44,10 @@ import java.util.function.Function;
  * client starts more threads when all are busy.
  *
  * <p><b>Durability.</b> A successful write is on the disks of a quorum.
+ *
+ * <p>After a lost response, an error such as NOT_LEADER or OVERLOADED says nothing about the first
+ * attempt, so the client reports OUTCOME_UNKNOWN. Only a rejection from the Raft log, such as
+ * COMPARE_FAILED or FENCED, is final.
  */
 public interface Facts {
   /** No longer used: {@link #update} retries until its timeout. */
@@ -126,6 +130,14 @@ public interface Facts {
    * }</pre>
    *
    * <p>A write with an unknown outcome is not repeated, because it may have taken effect.
+   *
+   * <p>One client's updates of a key are queued, so its threads do not conflict. The wait counts
+   * toward the timeout. When one changes nothing, those behind it read in parallel. Beyond 12,288
+   * pending updates, a call fails with WINDOW_FULL.
+   *
+   * <p>After a handover, keeping a binding also needs the permission to read the lease. If a bound
+   * fact was already gone, the function receives an empty value: throw to avoid creating a
+   * permanent fact.
    *
    * @param change receives the body, or empty if the fact does not exist. It may be called several
    *     times, on the threads that complete futures. An exception fails the future

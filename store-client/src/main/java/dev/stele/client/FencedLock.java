@@ -30,6 +30,18 @@ import java.util.concurrent.locks.Lock;
  * was restored.
  *
  * <p>Thread-safe. All objects of one client and name are equal, and are the same lock.
+ *
+ * <p>The client uses memory only for locks that are held or awaited. Waiting does not pin a virtual
+ * thread.
+ *
+ * <p>Among one client's threads the order of waiters is exact; between clients, a waiter can be
+ * overtaken while its request is in transit. A {@code tryLock} with no time left takes a free lock
+ * ahead of the queue. If a grant's response never arrives, the lock is free after its TTL. A
+ * client's first request also connects, so a short {@code tryLock} can throw while the JVM starts.
+ *
+ * <p>Closing the client leaves held locks to expire, because their holders may still run; {@code
+ * releaseOnClose} releases them. A thread that ends without unlocking keeps its lock until the
+ * client is closed.
  */
 public interface FencedLock extends Lock {
   /** The TTL of {@link StoreClient#lock(String)}. */
@@ -39,6 +51,10 @@ public interface FencedLock extends Lock {
    * Returns the name of a lock's lease. A valid lease name stays as it is, unless it ends with
    * {@code ~} and 64 hexadecimal digits. Any other name becomes its readable start, {@code ~} and
    * its SHA-256 hash. Distinct names therefore have distinct leases.
+   *
+   * <p>The readable start is the name's first 415 bytes, with {@code _} for each invalid character.
+   * The hash is that of the name in UTF-16BE. For example, {@code /locks/a} becomes {@code
+   * _locks/a~HASH}.
    *
    * @throws IllegalArgumentException if the name is empty
    */

@@ -15,6 +15,14 @@ import java.util.function.Consumer;
  * incarnation. After {@link #close}, a change throws {@link IllegalStateException}.
  *
  * <p>Thread-safe; only {@link #close} blocks.
+ *
+ * <p>A new incarnation has the latest health, capacity and endpoints that this process set. A
+ * health that an operator reported is not kept. If the member's fact is deleted, the client
+ * registers again at its next report. After a restore, your other requests still fail until you
+ * call {@link StoreClient#forgetEpoch}.
+ *
+ * <p>If the store rejects a change, {@code registered()} fails. Correct the change, or the store
+ * will reject the next incarnation too.
  */
 public interface KeptMember extends AutoCloseable {
   /**

@@ -19,6 +19,9 @@ import java.util.concurrent.CompletableFuture;
  * ({@link Facts#guardedBy(LeaseHandle)}), or pass the fencing token to a system that rejects older
  * ones. Unfenced effects are safe only if this process is not paused and its clock drifts by less
  * than the margin.
+ *
+ * <p><b>Failover.</b> If a node confirms no renewal for a sixth of the shortest TTL, normally at
+ * most 2 s, the client tries another node.
  */
 public interface LeaseHandle extends AutoCloseable {
   /** The name and the fencing token, for guards and for binding facts to the lease. */

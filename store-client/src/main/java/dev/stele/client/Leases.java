@@ -39,6 +39,20 @@ public interface Leases {
    * out you can wait again; a lease that you do not collect within 5 s of its grant is released.
    * The same holds for every request for a lease, a claim or a registration.
    *
+   * <p>Cancelling a stage that is derived from the future releases the lease, unless your code has
+   * already received it. Your code receives it from {@code get} or {@code join}, in another branch,
+   * or when a {@code thenAccept}, {@code thenRun} or {@code thenCompose} starts. A stage of two
+   * futures, such as {@code thenCombine}, also counts as receiving it. A {@code get(timeout)} on a
+   * derived stage does not cancel that stage, so use {@code orTimeout} there.
+   *
+   * <p>The client cannot see through {@code copy()}, {@code allOf}, or a future that you return
+   * from {@code thenCompose}, so cancelling those leaves the request running. In the last two
+   * cases, pass a {@code copy()} of the future, so that the client knows that your code may have
+   * the lease.
+   *
+   * <p>A caller that does not wait can still win a lease at the instant it becomes free. The waiter
+   * then gets LEASE_HELD early.
+   *
    * @param name without the kind, such as {@code controllers/scheduler}
    */
   CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options);

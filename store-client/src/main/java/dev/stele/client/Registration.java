@@ -13,6 +13,10 @@ import java.util.Objects;
  * A member's registration request. Immutable. The server validates names, addresses and ranges, and
  * names the invalid field.
  *
+ * <p>If you supply the incarnation, a higher number replaces the current incarnation, and a lower
+ * one fails with FENCED. So does the same number, unless the member is lost. Once a member has used
+ * numbers above the store's revision, it must keep supplying its own.
+ *
  * @param name without the kind, for example {@code rack1/node7}
  * @param member its address, health, capacity and labels; with incarnation 0 the store chooses one
  *     that is greater than all that it assigned before

@@ -31,6 +31,9 @@ import java.util.function.Consumer;
  * <p>The client remembers the cluster id and epoch from the first response, and sends them with
  * each request. It therefore detects when it reaches a different cluster, or when the cluster has
  * been restored.
+ *
+ * <p>Starting an elector, a controller or an informer throws {@code IllegalArgumentException} for a
+ * name that no key can have, and {@code UnavailableException} if the client is closed.
  */
 public interface StoreClient extends AutoCloseable {
   /**

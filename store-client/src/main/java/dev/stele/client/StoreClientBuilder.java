@@ -88,6 +88,9 @@ public final class StoreClientBuilder {
    * Sets the timeout of a request, including its retries: above zero, at most 60 s; 5 s by default.
    * Make it longer than an election, so that the client can resolve the outcome of a write whose
    * response was lost.
+   *
+   * <p>A slow attempt may use the whole timeout. If it makes no progress for a third of that time,
+   * the client tries another node beside it, and the first response wins.
    */
   public StoreClientBuilder requestTimeout(Duration timeout) {
     requestTimeout = checkTimeout("requestTimeout", timeout);
@@ -122,6 +125,9 @@ public final class StoreClientBuilder {
    * responses for this client. However, a write whose response is lost fails immediately with
    * {@link dev.stele.client.error.OutcomeUnknownException} and is never retried, and a write to an
    * unresponsive node waits until its timeout.
+   *
+   * <p>A client has up to 16 sessions of 256 writes in flight; waits for leases have their own
+   * sessions. Without sessions, the limit of 4 KiB on a transaction's response does not apply.
    */
   public StoreClientBuilder sessions(boolean on) {
     sessions = on;

@@ -7,6 +7,14 @@ import java.util.concurrent.CompletableFuture;
  * A running watch. When it loses its node, it resumes at another one. It ends only when you close
  * it, when it fails, or when the changes that it needs next are compacted. Thread-safe; no method
  * blocks.
+ *
+ * <p>A watch is CATCHING_UP while a node sends missed events or the listener is more than 2 s
+ * behind. A stream times out after three progress intervals plus 1 s of silence (plus 6 s before it
+ * is live). With {@code stayWithoutLeader}, the watch stays on a node that has no leader, and
+ * progress notifications have {@code leaderKnown} false.
+ *
+ * <p>A duplicate, out-of-order or incomplete revision, or a response from another cluster or
+ * cluster epoch, fails the watch rather than leaving a gap.
  */
 public interface Watch extends AutoCloseable {
   /**

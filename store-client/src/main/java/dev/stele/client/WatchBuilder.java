@@ -45,6 +45,9 @@ public interface WatchBuilder {
    * no delete event, except in a watch of {@linkplain #start(FactKind, Consumer) one kind}, which
    * keeps the keys that it has delivered in memory for that purpose. Unless it began {@link
    * #fromInitialState}, it misses the deletes of other facts, and logs a warning.
+   *
+   * <p>To resume a copy of your own, omit this option and rebuild the copy when the watch ends as
+   * COMPACTED, or replace the copy in {@link WatchListener#onInitial}.
    */
   WatchBuilder restartWhenCompacted();
 
@@ -91,6 +94,12 @@ public interface WatchBuilder {
    * process at a time can use a name: a newer one ends the older one's watch with {@link
    * dev.stele.client.error.FencedException}. The newer one is the one whose client was created
    * later, by the machines' wall clocks.
+   *
+   * <p>A process whose clock is behind gets the name only after the other has been gone for 10
+   * minutes.
+   *
+   * <p>Reports live in the memory of the watcher's node, until 10 minutes after it disconnects. The
+   * client sends its latest report again when it reconnects.
    *
    * @param name 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
    * @throws IllegalArgumentException if the name is invalid

@@ -10,6 +10,10 @@ import dev.stele.client.error.SteleException;
  *
  * <p>An exception that a method throws ends the watch as FAILED. It is logged and passed to {@link
  * #onStatus} and {@link Watch#closed}.
+ *
+ * <p>A client's watches share one stream, on a connection of their own. If a listener falls 2 MiB
+ * behind, or holds up the stream, the client suspends its watch until it has caught up. If a watch
+ * is suspended during its initial state, that state starts again.
  */
 @FunctionalInterface
 public interface WatchListener {

@@ -29,6 +29,24 @@ import java.util.Optional;
  * }</pre>
  *
  * <p>Thread-safe.
+ *
+ * <p><b>Queue order.</b> A change always requeues its key immediately, even if the next change
+ * undoes it. Changed keys have priority, but every eighth key comes from the initial sync or the
+ * timers.
+ *
+ * <p><b>Stale cache.</b> No reconciliation starts while the cache does not follow the store, or is
+ * more than 45 s old. If that lasts for the TTL (at most 45 s), the leader steps down. If changes
+ * were compacted before the cache received them, or arrive much faster than they are mapped to
+ * keys, all keys that have facts are requeued, at most every 30 s.
+ *
+ * <p><b>Unreadable facts.</b> A key whose own fact cannot be decoded is stuck until the fact
+ * changes. Reading another such fact throws, and the key is listed as failing at once. {@link
+ * ControllerBuilder#wakes} cannot map such a fact, so its changes requeue all keys, at most every
+ * 30 s.
+ *
+ * <p><b>Hangs.</b> If a reconciliation ignores its interrupt after its term has ended, the lease is
+ * no longer renewed, so another process takes over after the TTL. This process campaigns again when
+ * the code returns.
  */
 public interface Controller extends AutoCloseable {
   /** The controller's status, including failing and stuck keys. */

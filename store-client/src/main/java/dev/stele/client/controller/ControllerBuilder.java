@@ -76,7 +76,13 @@ public interface ControllerBuilder<T> {
    * #sweep}, a term reports no revision as applied until a sweep has succeeded.
    *
    * <p>With {@link #shards}, give all processes the same name. Each shard reports as {@code
-   * WATCHER/SHARD}, so wait for as many watchers as there are shards.
+   * WATCHER/SHARD}, from 0 on, so wait for all of these names: {@code --expect $(seq -s, -f web/%g
+   * 0 31)}. A count also includes other watchers, and so can succeed too early.
+   *
+   * <p>A term reports no revision as applied until it has reconciled its initial keys. A stuck key
+   * counts as a refusal, which also fails every later revision. The controller withdraws it when it
+   * learns that the key has changed. A writer that asks right after its repair can still get the
+   * old refusal, so ask again before you roll back.
    *
    * @param watcher 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
    * @throws IllegalArgumentException if the name is invalid
@@ -98,6 +104,23 @@ public interface ControllerBuilder<T> {
    *
    * <p>Every process must use the same count. One with another count, or none, is not ready, and
    * its status says why. It starts when all processes with the old count have stopped.
+   *
+   * <p>The count is stored in the lease {@code controllers/NAME}, which the processes renew
+   * together, and which ends one TTL after the last has stopped. {@code workers} and {@code ttl}
+   * can change in a rolling deployment. But {@code controllers/NAME} keeps its first TTL until all
+   * processes have stopped, and a process that cannot renew it for that long ends its terms. A
+   * process with a longer {@code ttl} logs this.
+   *
+   * <p><b>Hand-over.</b> Shares differ by at most one shard; processes without a shard stand by,
+   * and are ready. The old owner starts no more reconciliations in a moving shard, and releases it
+   * when the running ones have returned. The new owner reconciles all of its keys. If a
+   * reconciliation has run for 5 s, an owner that is not closing cancels the hand-over, lists a
+   * problem, and continues with the other keys. When that reconciliation returns, it tries again,
+   * and waits up to twice that duration, but at most a minute.
+   *
+   * <p>A process that cannot take one of its shards for 10 s, for example because work under a lost
+   * lease hangs, is not ready, and leaves all shards to the others for at least a minute. If there
+   * are none, it serves the shards that it can.
    *
    * @param count 1 to {@link #MAX_SHARDS}; several times the number of processes spreads them
    *     evenly
@@ -127,6 +150,15 @@ public interface ControllerBuilder<T> {
    * Sets the executor for reconciliations, each of which occupies one thread. The default is daemon
    * platform threads, so that one that computes cannot stop the others. The controller steps down
    * while your executor runs none of its work, and does not shut the executor down.
+   *
+   * <p>If it rejects or never starts reconciliations, or the client's {@code callbackExecutor} is
+   * blocked, the leader gives up its lease after about the TTL. It campaigns again when they work.
+   *
+   * <p>Controllers and workers can share an {@code executor}, and may then wait up to 90 s for each
+   * other's work. If your own tasks use it too, prefer a {@code ThreadPoolExecutor}: the leader
+   * keeps waiting while that completes tasks. The client cannot tell whether any other executor is
+   * busy or blocked. So the leader steps down once its work has waited longer than {@code ttl}, and
+   * allows twice that wait from then on.
    */
   ControllerBuilder<T> executor(Executor executor);
 

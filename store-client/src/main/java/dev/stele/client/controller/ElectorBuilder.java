@@ -19,6 +19,10 @@ public interface ElectorBuilder {
    * Publishes an address while this process leads, for {@link dev.stele.client.StoreClient#leader}
    * and {@link dev.stele.client.StoreClient#watchLeader}.
    *
+   * <p>The address is the lease's metadata. It appears just before the leader's code starts, and
+   * outlives a crashed leader by the TTL, so retry your calls to it. A manual handover of the lease
+   * keeps the old address.
+   *
    * @param address any text of 1 to 1,024 bytes, such as {@code host:port} or a URL
    * @throws IllegalArgumentException if it is empty, too long or not well-formed Unicode
    */

@@ -17,6 +17,15 @@ import java.util.List;
  * }</pre>
  *
  * <p>Thread-safe.
+ *
+ * <p>If the store is down when a worker returns, or the cause of a failure cannot be written, the
+ * process keeps the item and retries the write. Other items continue. Workers that cannot watch the
+ * pool's claims report a problem, and poll for items every 30 s.
+ *
+ * <p>An item is given up once it has lost 10 owners, or was handed out 50 times. Owners are counted
+ * in the claim's last 200 changes, since it was added or revived. An owner that released the item
+ * counts only toward the 50. That includes a process whose shutdown hook closes the client. A crash
+ * counts against every item that the process owned.
  */
 public interface Workers extends AutoCloseable {
   /** The number of items that this process owns now. */

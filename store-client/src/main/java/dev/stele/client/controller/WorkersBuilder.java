@@ -45,6 +45,8 @@ public interface WorkersBuilder {
   /**
    * Sets the executor for jobs: see {@link ControllerBuilder#executor}. A job that it rejects uses
    * no attempt. It is submitted again with backoff, and no further item is taken until it starts.
+   *
+   * <p>If the executor runs nothing for the TTL, the items go to other processes.
    */
   WorkersBuilder executor(Executor executor);
 

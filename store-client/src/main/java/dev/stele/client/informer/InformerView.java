@@ -25,6 +25,9 @@ public interface InformerView extends ReplicaView {
   /**
    * Returns the selected facts of a kind with this name prefix, in key order.
    *
+   * <p>An empty prefix covers the selected facts of the kind. Any other prefix that is only partly
+   * selected returns that part, and logs a warning once.
+   *
    * @throws IllegalArgumentException if the prefix is entirely outside the selection, or a fact
    *     cannot be decoded; see {@link #skippingUnreadable}
    */

@@ -60,6 +60,42 @@ public final class Kinds {
    * throws an {@link IllegalArgumentException} for a value that would be read back differently. To
    * use a mapper of your own, call {@link #of}.
    *
+   * <p>Each version of Jackson reads what the other wrote. Only Jackson 2 understands annotations
+   * from {@code com.fasterxml.jackson.databind}, such as {@code @JsonNaming}, so a type that has
+   * them uses that version. Replace those annotations before you remove Jackson 2.
+   *
+   * <p><b>Each value is read back before it is written.</b> Unless the copy is equal, by {@code
+   * equals} or field by field, the write throws an {@code IllegalArgumentException} that names the
+   * field. This refuses a field without a getter, an interface or subclass without
+   * {@code @JsonTypeInfo}, and an {@code Instant} in a field of type {@code Object}. The comparison
+   * treats null and empty as equal. Fields that are {@code transient}, ignored, or have their own
+   * {@code @JsonFormat} or serializer are not compared.
+   *
+   * <p><b>JDK values that Jackson would change are refused:</b> a relative {@code Path} or {@code
+   * File}, a {@code Pattern} with separate flags, a {@code Calendar} that would lose its zone, a
+   * {@code Timestamp} with nanoseconds, or an {@code InetSocketAddress} that would come back
+   * unresolved. Use a {@code String} or a {@code java.time} type.
+   *
+   * <p><b>What {@code equals} ignores is not checked,</b> such as a sorted map's comparator, or the
+   * other fields of a class that compares only its ID.
+   *
+   * <p><b>A collection without a setter</b> is filled through its getter, unless it is derived from
+   * other properties. A class that has both stored and derived collections needs
+   * {@code @JsonIgnore} on the derived ones.
+   *
+   * <p><b>Null properties are omitted,</b> so a schema sees them as missing. If that would change
+   * the value, because a field has another default, the body keeps all its nulls.
+   * {@code @JsonInclude(ALWAYS)} also keeps them.
+   *
+   * <p><b>Numbers are not truncated.</b> An integer field reads 2.0, but not 1.5. A decimal in a
+   * field of type {@code Object} is a {@code Double} if that keeps all its digits, such as 0.0001,
+   * and otherwise a {@code BigDecimal}, such as 19.90.
+   *
+   * <p><b>Times</b> are ISO 8601, and keep their offset and zone.
+   *
+   * <p><b>Properties and map keys are sorted.</b> Use lists or sorted sets: Stele compares bodies
+   * byte by byte to skip redundant writes.
+   *
    * @throws IllegalStateException if the application has no {@code jackson-databind}
    */
   public static <T> FactKind<T> json(String name, Class<T> type) {

@@ -15,6 +15,14 @@ import java.util.Optional;
  * replica.awaitReady(Duration.ofSeconds(30));
  * Optional<Fact<DesiredState>> web = replica.get(Keys.desired("prod/web"));
  * }</pre>
+ *
+ * <p>If the replica has no state, and its relays are cut off from the cluster, it loads a relay's
+ * state. {@code age()} then includes the age of that state. A file's age is measured by the wall
+ * clock. Time in Linux suspend counts, but time in a paused VM may not.
+ *
+ * <p>A replica never switches to another cluster by itself. It skips that cluster's nodes, keeps
+ * its facts, and reports trouble. That includes a replica that starts from a cache or place of
+ * another cluster. To move it, call {@code store.forgetEpoch()}.
  */
 public interface Replica extends AutoCloseable {
   /**

@@ -19,6 +19,9 @@ public interface ReplicaBuilder {
    * also falls back to it if the changes that it needs are compacted. You can name several places;
    * the first one with a usable snapshot is used. The replica does not close the place.
    *
+   * <p>If the place fails, the replica serves the state that it has. While that state is more than
+   * 5 minutes old, it retries the place until either the place or the store responds.
+   *
    * @throws IllegalStateException if there are {@link #MAX_PLACES} already
    */
   ReplicaBuilder place(SnapshotPlace place);
@@ -27,6 +30,9 @@ public interface ReplicaBuilder {
    * Keeps a copy in this directory, so that the next process can start from it. The directory is
    * created if it is missing. Replicas of different selections may share one; two of the same
    * selection may not.
+   *
+   * <p>The cache is written a second after startup, then at most every 30 s, and on close. A
+   * replica that starts from its cache knows the authors ({@code by()}) of later changes only.
    */
   ReplicaBuilder cache(Path directory);
 

@@ -15,6 +15,8 @@ public interface HealthCheck {
    * <p>It may block, and is interrupted after a minute. If it throws or returns null, the bake
    * restarts and it is called again. The time of calls that fail, or have not returned yet, counts
    * toward the plan's deadline.
+   *
+   * <p>The controller's {@code status().stuck()} reports why a check fails.
    */
   Verdict check(Step step) throws Exception;
 

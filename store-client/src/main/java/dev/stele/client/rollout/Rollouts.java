@@ -25,6 +25,9 @@ import java.util.concurrent.CompletableFuture;
  * <p>The fact {@code rollout/NAME} holds a rollout's progress. Any caller that can write it
  * controls the rollout by setting its phase, as {@link #pause}, {@link #resume} and {@link #abort}
  * do. Thread-safe; no method blocks.
+ *
+ * <p>A ring waits for a watcher that still refuses an earlier body, and has not reported on this
+ * one.
  */
 public interface Rollouts {
   /** The maximum size of the new body, and of a ring's previous body. */

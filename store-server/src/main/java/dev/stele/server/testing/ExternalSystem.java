@@ -15,6 +15,16 @@ import org.jspecify.annotations.Nullable;
  * A stand-in for a system outside the store, such as a cloud API. It records what clients do, and
  * reports overlapping owners, falling fencing tokens and repeated effects. Each call passes through
  * the caller's {@link ClientLink}, and so can fail or arrive late. Thread-safe.
+ *
+ * <p><b>Overlapping owners:</b> a write without a token arrives after another client's write of
+ * that key, which was accepted while it was in flight. Or two clients use the same token for a key.
+ *
+ * <p><b>Falling token:</b> {@link #unfenced} accepts a token below the key's highest. {@link
+ * #fenced} rejects it instead, which is no violation. Tokens are compared per key, as sharded
+ * controllers require.
+ *
+ * <p><b>Repeated effect:</b> an effect of the same name happens again, with another idempotency key
+ * or none.
  */
 public final class ExternalSystem {
   /** The token of a call that has none. */

@@ -23,6 +23,15 @@ import org.jspecify.annotations.Nullable;
  * held, and that holder then ran again. More holds follow the cycles until that is so.
  *
  * <p>The seed repeats the faults, but not the timing of threads. Not thread-safe.
+ *
+ * <p><b>Locks.</b> Of the locks that share a parent name and TTL, only one must fail over. A lease
+ * counts as a lock if it is released within its TTL, or if it stays free after its release and has
+ * never expired without a successor.
+ *
+ * <p><b>Leases that each instance holds for itself</b> are anonymous leases, etcd's, members', and
+ * names such as {@code alive/ID}. Every instance is suspended in turn, until its own has expired.
+ * The test cannot see who takes over the keys or claims of such a lease, and allows 10 s for that,
+ * or a quarter of the TTL if that is longer.
  */
 public final class FaultSchedule {
   /** The system property with the seed. Without it, the seed is random. */

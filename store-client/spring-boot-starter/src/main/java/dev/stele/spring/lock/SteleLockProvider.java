@@ -32,6 +32,24 @@ import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
  * <p>A lock ends only when its job unlocks it or after {@code lockAtMostFor}. Closing the client
  * releases nothing, because the job may still be running. The provider itself needs no closing.
  * Thread-safe.
+ *
+ * <p>Both durations can be milliseconds or days, and {@code LockExtender} restarts them. For {@code
+ * KeepAliveLockProvider}, define the bean {@code new SteleLockProvider(store, "default")}, and wrap
+ * it in a {@code @Primary} one.
+ *
+ * <p>The cluster's clock tolerates one wrong clock of three to within a second. If most nodes'
+ * clocks jump ahead, locks expire early. If they are set back, an instance takes a lock once it has
+ * seen it unchanged for its whole duration.
+ *
+ * <p><b>Outages.</b> If the store is unreachable at the start of a job, the provider throws {@code
+ * LockException}. If the write's outcome is unknown, it releases the lock when the store is back. A
+ * failed extension logs a warning and throws too, and {@code KeepAliveLockProvider} then stops
+ * extending. A failed unlock logs a warning, and is retried while the client is open. After a
+ * restore, locks are as they were in the backup.
+ *
+ * <p><b>Late jobs.</b> At shutdown, a job unlocks as usual if it ends while Spring waits for it, or
+ * within 3 s of its interrupt. A job that ends after another has taken its lock logs a warning, and
+ * the successor keeps the lock.
  */
 public final class SteleLockProvider implements ExtensibleLockProvider, DisposableBean {
   static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(1);

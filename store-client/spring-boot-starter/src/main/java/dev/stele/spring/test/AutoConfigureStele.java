@@ -19,6 +19,10 @@ import org.springframework.test.context.TestExecutionListeners;
  * <p>The cluster lives as long as the context. Test classes that share a cached context share the
  * cluster and its facts. Different contexts have different clusters, so their controllers never
  * compete for a lease.
+ *
+ * <p>The annotation turns an embedded node off, and then lets health groups name missing components
+ * such as {@code steleNode}. Unless its {@code settings} configure TLS, the client ignores {@code
+ * stele.tls.*} and the token. Imported configuration starts empty, and follows the test cluster.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
