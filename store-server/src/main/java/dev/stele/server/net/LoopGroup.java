@@ -52,6 +52,8 @@ public final class LoopGroup extends MultiThreadIoEventLoopGroup {
         while (true) {
           try {
             super.run();
+            // Netty closes no channel if the shutdown begins while the loop runs its tasks.
+            ioHandler().prepareToDestroy();
             return;
           } catch (RuntimeException | Error e) {
             WorkerThread.report(e);
