@@ -84,7 +84,7 @@ final class NodeInspector {
   private CompletableFuture<InspectResponse> probeAndRead() {
     CompletableFuture<List<NodeStatus>> relays =
         context.leadership().role() == Leadership.Role.LEADER
-            ? statuses.relays()
+            ? statuses.relays(context.ticker().nanos() + INSPECT_TIMEOUT.toNanos())
             : CompletableFuture.completedFuture(List.of());
     return all(others().stream().map(this::probe).toList())
         .thenCombineAsync(

@@ -80,11 +80,6 @@ public final class NodeStatusReader implements PeerStateHashes {
   }
 
   /** The status of each listed relay; never completes exceptionally. */
-  public CompletableFuture<List<NodeStatus>> relays() {
-    return relays(context.ticker().nanos());
-  }
-
-  /** The same for a caller that has time for a slow relay. */
   public CompletableFuture<List<NodeStatus>> relays(long deadlineNanos) {
     long committed = context.leadership().standing().commitIndex();
     List<CompletableFuture<NodeStatus>> asked =

@@ -25,6 +25,7 @@ public final class Call extends StageClock {
   private final List<Runnable> onCancel = new ArrayList<>(1);
   private boolean cancelled;
   private volatile long extraReadNanos;
+  private volatile boolean defaultDeadline;
   private volatile boolean readOnly;
 
   /** The client's call, which has the stage times: this one, unless it is a {@link #step}. */
@@ -134,6 +135,16 @@ public final class Call extends StageClock {
   /** The deadline on the node's ticker. */
   public long deadlineNanos() {
     return deadlineNanos;
+  }
+
+  /** Records that the client has sent no deadline, so it may give up before this one. */
+  public Call withDefaultDeadline() {
+    defaultDeadline = true;
+    return this;
+  }
+
+  public boolean hasDefaultDeadline() {
+    return defaultDeadline;
   }
 
   /** Time until the deadline; zero or less after it. */

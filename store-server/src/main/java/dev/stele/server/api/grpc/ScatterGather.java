@@ -38,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -98,7 +99,8 @@ final class ScatterGather {
     this.scope = scope;
     for (NodeAddress node : scope.nodes()) {
       if (!node.id().equals(service.context.selfId())) {
-        others.add(new NodeQuery(service, node, scope, this::nodeAnswered));
+        others.add(
+            new NodeQuery(service, node, scope, this::lastDeadlineNanos, this::nodeAnswered));
       }
     }
   }
@@ -380,6 +382,12 @@ final class ScatterGather {
     return List.copyOf(waiting);
   }
 
+  /** Peers get the time of the most patient call. Each of the others ends by its own timer. */
+  private synchronized long lastDeadlineNanos() {
+    return service.context.ticker().nanos()
+        + waiting.stream().mapToLong(each -> each.call().remainingNanos()).max().orElse(0);
+  }
+
   private void failAll(Failure failure) {
     waiting().forEach(call -> call.fail(failure));
   }
@@ -409,6 +417,7 @@ final class ScatterGather {
   private static final class NodeQuery {
     private final AwaitApplied service;
     private final NodeAddress node;
+    private final LongSupplier deadlineNanos;
     private final Runnable onAnswer;
     private final WatchersRequest fullRequest;
     private Optional<WatchersResponse> answer = Optional.empty();
@@ -424,9 +433,15 @@ final class ScatterGather {
     /**
      * @param onAnswer runs when the node has responded, or the query has failed
      */
-    NodeQuery(AwaitApplied service, NodeAddress node, Scope scope, Runnable onAnswer) {
+    NodeQuery(
+        AwaitApplied service,
+        NodeAddress node,
+        Scope scope,
+        LongSupplier deadlineNanos,
+        Runnable onAnswer) {
       this.service = service;
       this.node = node;
+      this.deadlineNanos = deadlineNanos;
       this.onAnswer = onAnswer;
       WatchersRequest.Builder request =
           WatchersRequest.newBuilder()
@@ -520,7 +535,10 @@ final class ScatterGather {
       CompletableFuture<Void> unused =
           service
               .peers
-              .<WatchersResponse>ask(node, (stub, observer) -> stub.watchers(request, observer))
+              .<WatchersResponse>askBefore(
+                  node,
+                  deadlineNanos.getAsLong(),
+                  (stub, observer) -> stub.watchers(request, observer))
               .thenAccept(given -> answered(number, given));
     }
 

@@ -134,6 +134,7 @@ public abstract class InboundCall {
     }
     DefaultWait wait = rpc.defaultWait();
     return new Call(source, request, ticker.nanos() + wait.nanos(message), ticker)
+        .withDefaultDeadline()
         .withExtraReadTime(wait.extraRead());
   }
 

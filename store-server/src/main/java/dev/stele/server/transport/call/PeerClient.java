@@ -347,8 +347,15 @@ public final class PeerClient implements AutoCloseable {
    */
   public CompletableFuture<Void> repeat(Call call, NodeAddress node, Duration maxWait) {
     reconnect(node);
-    CompletableFuture<Void> done = call.request().forward(call, node).thenAccept(outcome -> {});
-    later(() -> done.complete(null), maxWait);
+    return atMost(maxWait, call.request().forward(call, node));
+  }
+
+  /** Completes with {@code calls}, or after {@code maxWait}. They continue in that case. */
+  public CompletableFuture<Void> atMost(Duration maxWait, CompletableFuture<?> calls) {
+    CompletableFuture<Void> done = calls.thenAccept(outcome -> {});
+    if (!done.isDone()) {
+      later(() -> done.complete(null), maxWait);
+    }
     return done;
   }
 

@@ -39,13 +39,22 @@ public final class EtcdMembers {
   /** MemberList needs no credentials, so callers must not determine how often peers are asked. */
   private static final Duration REFRESH_EVERY = Duration.ofSeconds(1);
 
+  /** Callers share a refresh, so it has a deadline of its own. */
+  private static final Duration REFRESH_TIME = Duration.ofSeconds(8);
+
+  /** The wait for a peer that has failed before, and for a caller whose timeout is unknown. */
+  private static final Duration SHORT_WAIT = Duration.ofSeconds(1);
+
   private final ServerContext context;
   private final PeerClient peers;
   private final EtcdHeaders headers;
   private final MemberFacts facts;
   private final String ownName;
 
-  /** The last response of each peer: one that is down stays listed with its URLs, as in etcd. */
+  /**
+   * The last response of each peer: one that is down stays listed with its URLs, as in etcd. Empty
+   * for a peer that has only failed.
+   */
   private final Map<String, List<String>> peerUrls = new ConcurrentHashMap<>();
 
   private volatile List<String> ownUrls = List.of();
@@ -112,7 +121,18 @@ public final class EtcdMembers {
    */
   public CompletableFuture<CallResult<MemberListResponse>> list(
       Call call, MemberListRequest request) {
-    return refreshed().thenApply(done -> new CallResult.Given<>(response()));
+    boolean isPatient =
+        !call.hasDefaultDeadline()
+            && !others().stream().map(NodeAddress::id).allMatch(peerUrls::containsKey);
+    long waitNanos =
+        Math.min(call.remainingNanos() / 2, (isPatient ? REFRESH_TIME : SHORT_WAIT).toNanos());
+    return peers
+        .atMost(Duration.ofNanos(waitNanos), refreshed())
+        .thenApply(done -> new CallResult.Given<>(response()));
+  }
+
+  private List<NodeAddress> others() {
+    return context.nodes().stream().filter(node -> !node.id().equals(context.selfId())).toList();
   }
 
   /** Completes once each peer whose URLs are unknown has responded or timed out. */
@@ -122,13 +142,13 @@ public final class EtcdMembers {
         || now - refreshNanos >= REFRESH_EVERY.toNanos()
         || !refreshedNodes.equals(context.nodes())) {
       refreshedNodes = context.nodes();
-      List<NodeAddress> others =
-          context.nodes().stream().filter(node -> !node.id().equals(context.selfId())).toList();
+      List<NodeAddress> others = others();
       peerUrls.keySet().retainAll(others.stream().map(NodeAddress::id).toList());
       List<CompletableFuture<Void>> awaited = new ArrayList<>();
       for (NodeAddress node : others) {
         boolean isKnown = !peerUrls.getOrDefault(node.id(), List.of()).isEmpty();
-        CompletableFuture<Void> asked = nameOf(node).thenAccept(name -> {});
+        CompletableFuture<Void> asked =
+            nameOf(node, now + REFRESH_TIME.toNanos()).thenAccept(name -> {});
         if (!isKnown) {
           awaited.add(asked);
         }
@@ -140,15 +160,16 @@ public final class EtcdMembers {
   }
 
   /** Asks {@code node}, and remembers its client URLs. Empty if it does not respond. */
-  CompletableFuture<Optional<String>> nameOf(NodeAddress node) {
+  CompletableFuture<Optional<String>> nameOf(NodeAddress node, long deadlineNanos) {
     if (node.id().equals(context.selfId())) {
       return CompletableFuture.completedFuture(Optional.of(ownName));
     }
     EtcdMemberRequest request =
         EtcdMemberRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
     return peers
-        .<EtcdMemberResponse>ask(
+        .<EtcdMemberResponse>askBefore(
             node,
+            deadlineNanos,
             (stub, observer) ->
                 ClientCalls.asyncUnaryCall(
                     stub.getChannel()
@@ -158,6 +179,7 @@ public final class EtcdMembers {
         .thenApply(
             answer -> {
               answer.response().ifPresent(it -> peerUrls.put(node.id(), it.getClientUrlsList()));
+              peerUrls.putIfAbsent(node.id(), List.of());
               return answer.response().map(it -> it.getName().isEmpty() ? node.id() : it.getName());
             });
   }

@@ -111,8 +111,9 @@ public final class MemberReconciler {
   /** A change for a node that is down would block all other changes while it waits. */
   private CompletableFuture<Void> addIfRunning(NodeAddress node, boolean isLearner) {
     return peers
-        .<EtcdRosterResponse>ask(
+        .<EtcdRosterResponse>askBefore(
             node,
+            deadline(),
             (stub, observer) ->
                 ClientCalls.asyncUnaryCall(
                     stub.getChannel()
@@ -139,7 +140,7 @@ public final class MemberReconciler {
 
   private CompletableFuture<?> recordName(NodeAddress node, boolean isLearner) {
     return members
-        .nameOf(node)
+        .nameOf(node, deadline())
         .thenCompose(
             name ->
                 name.isEmpty()
