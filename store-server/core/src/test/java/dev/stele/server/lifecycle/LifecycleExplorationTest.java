@@ -75,7 +75,7 @@ final class LifecycleExplorationTest {
 
   private static List<Limit> documentedLimits() throws IOException {
     String page = Files.readString(DOCS.resolve("reference/guarantees.md"));
-    return page.substring(page.indexOf("## What no algorithm can prevent"))
+    return page.substring(page.indexOf("## Undetectable accidents"))
         .lines()
         .filter(line -> line.startsWith("| "))
         .skip(1)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lifecycle.model;
 
-/** What no algorithm can prevent. {@code docs/reference/guarantees.md} has the same list. */
+/** Undetectable accidents. {@code docs/reference/guarantees.md} has the same list. */
 public enum Limit {
   /** Empty founders that reach no node with data form a new cluster. */
   BLIND_FOUNDING,
