@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "First start the node with an empty node.data-dir and cluster.join: true. It"
           + " joins as a learner, and becomes a voter once it has caught up.",
-      "ID must never have been used. A member that has lost its data rejoins by itself."
+      "From feature level 8, ID may be that of a removed node. A member that has lost its data rejoins by itself."
           + " Add one node at a time, and keep the number of voters odd."
     },
     footer = {
