@@ -446,6 +446,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
         next(reply.getFollowerCommit() + 1);
       }
     }
+    if (reply.getFollowerCommit() < notifier.installed()
+        && requests.termBefore(next()) == AppendRequest.NO_TERM) {
+      notifier.forgetInstalled();
+    }
     // Heartbeats count too: after a snapshot or a lost response, a follower may need no entry.
     if (getFollower().updateMatchIndex(match)) {
       if (match >= next()) {

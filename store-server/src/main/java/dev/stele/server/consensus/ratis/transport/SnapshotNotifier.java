@@ -153,6 +153,14 @@ final class SnapshotNotifier {
   }
 
   /**
+   * The follower has committed less than it reported, as after a restart. It would fail every
+   * append without a previous entry, so it needs another notification. Any thread.
+   */
+  void forgetInstalled() {
+    installed = RaftLog.INVALID_LOG_INDEX;
+  }
+
+  /**
    * The index has no term, and may be one of another history. So it only says where to resume, and
    * the follower's check of the next append decides what matches.
    */
