@@ -16,8 +16,8 @@ import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates a leader with one follower. Their connection loses, delays and reorders messages, and
- * breaks. Everything runs in one thread, with simulated time. The follower behaves like Ratis's.
+ * A leader with one scripted follower, in simulated time, for tests of a pipeline's pacing. {@link
+ * RaftSimulationTest} covers random faults.
  */
 final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   static final long SILENCE_NANOS = 1_200_000_000;
@@ -29,9 +29,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
 
   final AppendPipeline pipeline = new AppendPipeline(this, this, RETRY_NANOS, SILENCE_NANOS);
   double lossy;
-  double breaking;
   double failing;
-  boolean reordering;
   boolean spare;
   long extraSyncNanos;
   boolean silent;
@@ -89,9 +87,6 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   private void tick() {
-    if (random.nextDouble() < breaking) {
-      breakDown();
-    }
     pipeline.pump();
     after(TICK_NANOS, this::tick);
   }
@@ -99,13 +94,6 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   void append() {
     leadersTerms.add(LEADERS_TERM);
     pipeline.pump();
-  }
-
-  void heal() {
-    lossy = 0;
-    breaking = 0;
-    failing = 0;
-    leadersTerms.add(LEADERS_TERM);
   }
 
   /** It joins with all of its log committed, and the leader has purged what they could compare. */
@@ -192,11 +180,8 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     }
     long at = connection;
     long delay = 50_000L + random.nextInt(2_000_000);
-    if (!reordering) {
-      lastArrival = Math.max(lastArrival + 1, now + delay);
-      delay = lastArrival - now;
-    }
-    after(delay, () -> arrived(request, sent, at));
+    lastArrival = Math.max(lastArrival + 1, now + delay);
+    after(lastArrival - now, () -> arrived(request, sent, at));
   }
 
   private void arrived(AppendEntriesRequestProto request, AppendPipeline.Sent sent, long at) {

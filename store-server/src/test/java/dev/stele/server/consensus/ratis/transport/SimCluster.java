@@ -1,0 +1,335 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis.transport;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftConfiguration;
+import org.apache.ratis.server.impl.ServerImplUtils;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+
+/** One seed of {@link RaftSimulationTest}: clients and random faults, and then recovery. */
+final class SimCluster implements Runnable {
+  private static final int FAULTY_MILLIS = 4_000;
+  private static final int RECOVERY_MILLIS = 30_000;
+
+  /** Ends a run in which messages circulate while no time passes. */
+  private static final int MAX_STEPS = 1_000_000;
+
+  final SimScheduler time;
+  final List<SimNode> nodes = new ArrayList<>();
+  final SimInvariants invariants;
+
+  /** Shared, because stack traces would take much of the run time. */
+  final IOException noResponse = new IOException("no response");
+
+  private final long seed;
+  private final Map<String, Integer> reached;
+  private final Set<Link> cut = new HashSet<>();
+  private final Map<Link, SimNode> misrouted = new HashMap<>();
+  private final int messageFaultPercent;
+  private final int crashPercent;
+  private final int membershipPercent;
+  private int compactionPercent;
+  private boolean faulty = true;
+  private int steps;
+
+  private record Link(SimNode from, SimNode to) {}
+
+  SimCluster(long seed, Map<String, Integer> reached) {
+    this.seed = seed;
+    this.reached = reached;
+    time = new SimScheduler(seed);
+    invariants = new SimInvariants(time, nodes);
+    messageFaultPercent = rate(10);
+    crashPercent = rate(3);
+    compactionPercent = rate(40);
+    membershipPercent = rate(30);
+  }
+
+  /** Each seed leaves some faults out, because one kind can hide the effect of another. */
+  private int rate(int maxPercent) {
+    return time.chance(35) ? 0 : 1 + time.random.nextInt(maxPercent);
+  }
+
+  @Override
+  public void run() {
+    try {
+      start(seed % 2 == 0 ? 3 : 5);
+      runUntil("the faults to end", () -> time.millis() >= FAULTY_MILLIS);
+      faulty = false;
+      heal();
+      runUntil("an idle cluster to converge", () -> anyLeader(node -> node.leading.isSettled()));
+      long before = invariants.commitIndex();
+      probe();
+      runUntil("a write and a read", () -> anyLeader(node -> node.reader.confirmedIndex > before));
+    } catch (Throwable e) {
+      throw new AssertionError(report(e), e);
+    }
+    time.reached.forEach(situation -> reached.merge(situation.name(), 1, Integer::sum));
+  }
+
+  private void start(int size) {
+    time.reached.add(size == 3 ? Situation.THREE_NODES : Situation.FIVE_NODES);
+    List<RaftPeer> peers =
+        IntStream.range(0, size)
+            .mapToObj(i -> SimLeader.peer(RaftPeerId.valueOf("n" + i), RaftPeerRole.FOLLOWER))
+            .toList();
+    // No entry has this configuration. The factory rejects -1.
+    RaftConfiguration initial =
+        ServerImplUtils.newRaftConfiguration(peers, List.of(), -2, List.of(), List.of());
+    for (RaftPeer peer : peers) {
+      nodes.add(
+          SimLoader.create(
+              SimNode.class, this, peer.getId(), initial, new TransportSettings.HistoryCheck() {}));
+    }
+    nodes.forEach(SimNode::start);
+    repeat(time.chance(20) ? 30 : 150, this::useLeaders);
+    repeat(time.chance(50) ? 250 : 800, this::injectFault);
+  }
+
+  private void runUntil(String goal, BooleanSupplier done) throws Throwable {
+    long deadline = time.millis() + RECOVERY_MILLIS;
+    while (!done.getAsBoolean()) {
+      if (time.millis() > deadline || ++steps > MAX_STEPS) {
+        throw new AssertionError("liveness: timed out waiting for " + goal);
+      }
+      time.step(invariants::afterStep);
+    }
+  }
+
+  private String report(Throwable failure) {
+    StringBuilder text = new StringBuilder(String.valueOf(failure.getMessage()));
+    text.append("\nRepeat with -Draft.seed=" + seed + " -Draft.seeds=1\n" + time.trace());
+    for (SimNode node : nodes) {
+      text.append("\n" + node + ": term " + node.term + ", " + node.log)
+          .append(
+              ", voters "
+                  + node.getRaftConf().getCurrentPeers().stream().map(RaftPeer::getId).toList())
+          .append(node.isLeader() ? ", leads " + node.leading : "");
+    }
+    return text.toString();
+  }
+
+  private void repeat(int maxMillis, Runnable action) {
+    time.after(
+        time.random.nextInt(maxMillis),
+        () -> {
+          if (faulty) {
+            action.run();
+            repeat(maxMillis, action);
+          }
+        });
+  }
+
+  private void probe() {
+    useLeaders();
+    time.after(50, this::probe);
+  }
+
+  private void useLeaders() {
+    for (SimNode node : nodes) {
+      if (node.up && fault(compactionPercent)) {
+        node.log.purgeUpTo(node.log.getLastCommittedIndex() - time.random.nextInt(4));
+      }
+      if (!node.isLeader()) {
+        continue;
+      }
+      if (time.chance(40)) {
+        node.reader.read();
+      }
+      if (fault(membershipPercent)) {
+        node.leading.changeMembership(anyNode().getId());
+      }
+      for (int writes = time.random.nextInt(3); writes > 0; writes--) {
+        node.leading.write();
+      }
+    }
+  }
+
+  private void injectFault() {
+    SimNode leader = nodes.stream().filter(SimNode::isLeader).findFirst().orElseGet(this::anyNode);
+    SimNode node = time.chance(40) ? leader : anyNode();
+    switch (time.random.nextInt(10)) {
+      case 0 -> {
+        if (node.up) {
+          node.crash(time.random.nextInt(1_000));
+        }
+      }
+      case 1 -> partition(List.of(node));
+      case 2 -> partition(List.of(node, anyNode()));
+      case 3 -> cutOneWay(anyNode(), leader);
+      case 4 -> {
+        // The target of a leadership transfer skips the pre-vote. Its request races with an append.
+        cutOneWay(node, leader);
+        SimElection.start(node, false);
+        useLeaders();
+      }
+      case 5 -> List.of(anyNode(), anyNode()).forEach(one -> SimElection.start(one, false));
+      case 6 -> misroute(leader);
+      default -> heal();
+    }
+  }
+
+  private void cutOneWay(SimNode from, SimNode to) {
+    if (from != to) {
+      time.trace("messages from " + from + " to " + to + " are lost");
+      cut.add(new Link(from, to));
+    }
+  }
+
+  private void partition(List<SimNode> side) {
+    time.trace("a partition isolates " + side);
+    cut.clear();
+    for (SimNode from : nodes) {
+      for (SimNode to : nodes) {
+        if (side.contains(from) != side.contains(to)) {
+          cut.add(new Link(from, to));
+        }
+      }
+    }
+  }
+
+  /** The addresses that {@code from} uses lead to the members of another restore. */
+  private void misroute(SimNode from) {
+    if (from.log.getLastCommittedIndex() < 0) {
+      return;
+    }
+    partition(List.of(from));
+    boolean recognized = time.chance(50);
+    time.trace(from + " reaches another history, " + (recognized ? "recognized" : "unrecognized"));
+    // If the identities are equal, only replication can tell the histories apart.
+    TransportSettings.HistoryCheck check =
+        new TransportSettings.HistoryCheck() {
+          @Override
+          public void admit(RaftRpcRequestProto addresses, MessageLite request) throws IOException {
+            if (recognized
+                || !(request instanceof AppendEntriesRequestProto
+                    || request instanceof InstallSnapshotRequestProto)) {
+              throw noResponse;
+            }
+          }
+        };
+    for (SimNode to : nodes) {
+      SimNode other = SimLoader.create(SimNode.class, this, to.getId(), to.getRaftConf(), check);
+      other.term = from.term;
+      other.log.fillWithOtherHistory((int) from.log.getLastCommittedIndex());
+      other.listen();
+      misrouted.put(new Link(from, to), other);
+    }
+  }
+
+  private void heal() {
+    time.trace("the network heals");
+    cut.clear();
+    misrouted.clear();
+  }
+
+  void elected(SimNode leader) {
+    time.trace(leader + " leads term " + leader.term + " with " + leader.log);
+    invariants.elected(leader);
+    if (anyLeader(node -> node != leader)) {
+      time.reached.add(Situation.LEADERS_OVERLAP);
+    }
+    if (!leader.getRaftConf().getPreviousPeers().isEmpty()) {
+      time.reached.add(Situation.ELECTED_IN_JOINT_CONFIGURATION);
+    }
+    if (fault(leader.log.entries.isEmpty() ? 40 : 15)) {
+      partition(List.of(leader));
+    }
+  }
+
+  /** Aims faults at the append after a snapshot, which may have no previous entry to name. */
+  void resuming(SimNode leader, SimNode follower, long index) {
+    if (index >= leader.log.getLastCommittedIndex() || !fault(60)) {
+      return;
+    }
+    time.trace(leader + " purges up to " + index + ", which " + follower + " has reported");
+    leader.log.purgeUpTo(index);
+    // Another purge would free a follower that is stuck.
+    compactionPercent = 0;
+    cutOneWay(follower, leader);
+    follower.after(
+        time.chance(50) ? 0 : 200,
+        () -> {
+          if (follower.log.getLastCommittedIndex() > index) {
+            follower.log.takeSnapshot();
+          }
+          follower.crash(1);
+          // So would another election.
+          faulty = faulty && time.chance(50);
+          heal();
+        });
+  }
+
+  /** The node that listens at the address that {@code from} has for {@code to}. */
+  SimNode route(SimNode from, SimNode to) {
+    return misrouted.isEmpty() ? to : misrouted.getOrDefault(new Link(from, to), to);
+  }
+
+  void transmit(SimNode from, SimNode to, SimScheduler.Step arrival) {
+    if ((!cut.isEmpty() && cut.contains(new Link(from, to)))
+        || messageFault(Situation.MESSAGE_LOST)) {
+      return;
+    }
+    to.after(messageFault(Situation.MESSAGE_DELAYED) ? time.random.nextInt(3, 700) : 2, arrival);
+    if (messageFault(Situation.MESSAGE_DUPLICATED)) {
+      to.after(time.random.nextInt(2, time.chance(50) ? 5 : 700), arrival);
+    }
+  }
+
+  private boolean messageFault(Situation situation) {
+    boolean happens = fault(messageFaultPercent);
+    if (happens) {
+      time.reached.add(situation);
+    }
+    return happens;
+  }
+
+  int diskMillis() {
+    return time.random.nextInt(fault(10) ? 150 : 5);
+  }
+
+  /** A crash point, next to a write to the disk. */
+  boolean crashesNow(SimNode node) {
+    boolean crashes = fault(crashPercent) && nodes.contains(node);
+    if (crashes) {
+      node.crash(time.random.nextInt(time.chance(50) ? 5 : 300));
+    }
+    return crashes;
+  }
+
+  private boolean fault(int percent) {
+    return faulty && time.chance(percent);
+  }
+
+  SimNode node(RaftPeerId id) {
+    return nodes.get(id.toString().charAt(1) - '0');
+  }
+
+  private SimNode anyNode() {
+    return nodes.get(time.random.nextInt(nodes.size()));
+  }
+
+  private boolean anyLeader(Predicate<SimNode> condition) {
+    for (SimNode node : nodes) {
+      if (node.isLeader() && condition.test(node)) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis.transport;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+
+/** Raft's safety properties. Each is checked in every step that can affect it. */
+final class SimInvariants {
+  private final SimScheduler time;
+  private final List<SimNode> nodes;
+  private final Map<Long, SimNode> leaders = new HashMap<>();
+  private final Map<Position, Written> written = new HashMap<>();
+  private final List<Commit> commits = new ArrayList<>();
+
+  private record Position(long term, long index) {}
+
+  private record Written(LogEntryProto entry, long previousTerm, Set<SimNode> holders) {}
+
+  private record Commit(LogEntryProto entry, long term, List<SimNode> voters) {}
+
+  SimInvariants(SimScheduler time, List<SimNode> nodes) {
+    this.time = time;
+    this.nodes = nodes;
+  }
+
+  /** The highest index that any node has committed. */
+  int commitIndex() {
+    return commits.size() - 1;
+  }
+
+  void elected(SimNode node) {
+    SimNode other = leaders.put(node.term, node);
+    if (other != null) {
+      violated("election safety: " + other + " and " + node + " won term " + node.term);
+    }
+    commits.forEach(commit -> requireAtLeader(node, commit));
+  }
+
+  /** By induction, logs that share an entry then share all earlier ones. */
+  void appended(SimNode node, LogEntryProto entry, long previousTerm) {
+    Written first =
+        written.computeIfAbsent(
+            new Position(entry.getTerm(), entry.getIndex()),
+            any -> new Written(entry, previousTerm, new HashSet<>()));
+    first.holders().add(node);
+    if (first.previousTerm() != previousTerm || !first.entry().equals(entry)) {
+      violated("log matching: " + node + " differs at or before entry " + entry.getIndex());
+    }
+  }
+
+  void matched(SimNode follower, LogEntryProto entry) {
+    if (!written
+        .get(new Position(entry.getTerm(), entry.getIndex()))
+        .holders()
+        .contains(follower)) {
+      violated("match index: " + follower + " never had entry " + entry.getIndex());
+    }
+  }
+
+  void committed(SimNode node, LogEntryProto entry) {
+    int index = (int) entry.getIndex();
+    if (index == commits.size() && node.isLeader()) {
+      List<SimNode> voters =
+          node.getRaftConf().getCurrentPeers().stream()
+              .map(peer -> node.cluster.node(peer.getId()))
+              .toList();
+      commits.add(new Commit(entry, node.term, voters));
+    } else if (index >= commits.size() || commits.get(index).entry().getTerm() != entry.getTerm()) {
+      violated("state machine safety: no leader committed entry " + index + " of " + node);
+    }
+  }
+
+  void read(SimNode node, long index, long committedBefore) {
+    if (index < committedBefore) {
+      violated("stale read: " + node + " read at " + index + " after commit " + committedBefore);
+    }
+  }
+
+  /** Log matching extends these checks from the last committed entry to all of them. */
+  void afterStep() {
+    if (commits.isEmpty()) {
+      return;
+    }
+    Commit last = commits.get(commitIndex());
+    int disks = 0;
+    for (SimNode voter : last.voters()) {
+      disks += voter.log.has(last.entry()) && voter.log.getFlushIndex() >= commitIndex() ? 1 : 0;
+    }
+    if (2 * disks <= last.voters().size()) {
+      violated("durability: entry " + commitIndex() + " is on " + disks + " of " + last.voters());
+    }
+    for (SimNode node : nodes) {
+      requireAtLeader(node, last);
+    }
+  }
+
+  private void requireAtLeader(SimNode node, Commit commit) {
+    if (node.isLeader() && node.term >= commit.term() && !node.log.has(commit.entry())) {
+      violated("leader completeness: " + node + " lacks entry " + commit.entry().getIndex());
+    }
+  }
+
+  private void violated(String what) {
+    time.fail(new AssertionError(what));
+  }
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis.transport;
+
+/** What the simulation must reach for its result to mean something. */
+enum Situation {
+  THREE_NODES,
+  FIVE_NODES,
+  MESSAGE_LOST,
+  MESSAGE_DELAYED,
+  MESSAGE_DUPLICATED,
+  CRASH_LOSES_ENTRIES,
+  CRASH_BETWEEN_SYNC_AND_ACKNOWLEDGEMENT,
+  CRASH_LOSES_TERM_OR_VOTE,
+  LEADERS_OVERLAP,
+  LOG_TRUNCATED,
+  SNAPSHOT_INSTALLED,
+  VOTER_ADDED,
+  VOTER_REMOVED,
+  ELECTED_IN_JOINT_CONFIGURATION,
+  DIRECT_COMMIT,
+  READ_CONFIRMED,
+  READ_AT_STALE_LEADER,
+  REQUEST_TO_OTHER_HISTORY
+}
