@@ -163,7 +163,7 @@ final class ReplicaRunCommandTest {
   @Test
   void anInvalidSelectionIsBadInput() {
     for (String option : List.of("--key", "--selector")) {
-      for (String value : List.of("Settings/a", "settings//a", "/settings")) {
+      for (String value : List.of("Settings/a", "settings//a", "./settings")) {
         Result result = run("--to-dir", "facts", option, value);
         assertThat(result.code()).as(result.err()).isEqualTo(2);
         assertThat(result.err()).contains(option);
