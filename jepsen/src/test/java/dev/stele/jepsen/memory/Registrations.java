@@ -7,6 +7,7 @@ import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.transport.call.RpcTable;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import java.lang.reflect.Field;
@@ -76,7 +77,7 @@ final class Registrations {
 
   private static void addSite(Endpoint.Listener listener, Object site, List<Endpoint> all) {
     if ((Boolean) field(site, "servesGrpc")) {
-      for (Object rpc : (List<?>) field(site, "rpcs")) {
+      for (Object rpc : ((RpcTable) field(site, "rpcs")).loadAll()) {
         all.add(grpc(listener, (io.grpc.MethodDescriptor<?, ?>) field(rpc, "method")));
       }
     }

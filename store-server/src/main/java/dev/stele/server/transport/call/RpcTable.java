@@ -19,7 +19,7 @@ public final class RpcTable {
 
   /** A table of rows that are already built. */
   public static RpcTable of(List<Rpc> rpcs) {
-    RpcTable table = new RpcTable();
+    RpcTable table = new RpcTable().add("", () -> rpcs);
     for (Rpc rpc : rpcs) {
       table.byPath.put("/" + rpc.name(), rpc);
     }
@@ -41,7 +41,7 @@ public final class RpcTable {
     return rows == null ? List.of() : rows.get();
   }
 
-  /** The rows of all added services. */
+  /** All rows. */
   public List<Rpc> loadAll() {
     return services.values().stream().flatMap(rows -> rows.get().stream()).toList();
   }
