@@ -49,7 +49,7 @@ public record MemberIdentity(String raft, List<Roster> rosters) {
     IRREPARABLE
   }
 
-  /** For a node that is told to form a cluster of {@code founders} members. */
+  /** For a node that is configured to bootstrap a cluster of {@code founders} members. */
   public Verdict founding(int founders) {
     if (hasStarted()) {
       return listed();
@@ -57,7 +57,7 @@ public record MemberIdentity(String raft, List<Roster> rosters) {
     return founders == 1 ? Unlisted.SOLE_FOUNDER : Unlisted.FOUNDER;
   }
 
-  /** For a node that is told that its cluster exists. */
+  /** For a node that is configured to join an existing cluster. */
   public Verdict joining() {
     Set<String> inRaft = ids(entry -> !entry.pending());
     Set<String> added = ids(entry -> !inRaft.contains(entry.node().id()));
