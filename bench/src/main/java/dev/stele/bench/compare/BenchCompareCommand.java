@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
     header = "Compare the performance of Stele with etcd and Curator, or with another build.",
     description = {
       "Runs each system as three processes on loopback, with its default durability,"
-          + " one system at a time in alternating rounds (A B C A B C). It warms each up, and"
+          + " one system at a time in alternating order (A B C, C B A). It warms each up, and"
           + " runs the same benchmarks (rows) on all. A system that is not installed is"
           + " skipped, and the table says so. Keep the machine otherwise idle.",
       "",
@@ -44,10 +44,10 @@ import picocli.CommandLine.Spec;
           + " newest installed LTS JDK, and class archives. The report warns of any difference.",
       "",
       "A difference counts only if the medians of at least three rounds differ by more than 20%%,"
-          + " and the ranges of the rounds do not overlap.",
+          + " the ranges of the rounds do not overlap, and a separate run shows the same.",
       "",
       "Writes results.csv, report.md and chart.svg to --out after each system's turn, and on"
-          + " Ctrl-C, and chart.png at the end. Takes about 30 minutes, 20 with --headline, or 7 with --quick.",
+          + " Ctrl-C, and chart.png at the end. Takes 25 minutes or more, or about 10 with --quick.",
       "",
       "Exits with code 3 if nothing could be measured."
     },
@@ -75,8 +75,7 @@ public final class BenchCompareCommand extends OutputCommand {
 
   @Option(
       names = "--headline",
-      description =
-          "Only the rows of the manual's performance page, for 2 s each after a warm-up of 6 s.")
+      description = "Only the rows of the manual's performance page, for 8 s each instead of 3 s.")
   private boolean headline;
 
   @Option(
@@ -133,7 +132,8 @@ public final class BenchCompareCommand extends OutputCommand {
   @Option(
       names = "--page",
       paramLabel = "FILE",
-      description = "Replace the generated results on this page of the manual, and its chart.")
+      description =
+          "Replace the generated results on this page with this run's figures and chart, without verdicts.")
   private @Nullable Path page;
 
   /** The values of {@code --only}. */

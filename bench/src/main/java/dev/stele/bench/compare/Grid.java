@@ -22,10 +22,7 @@ public record Grid(List<String> heads, List<List<String>> rows) {
     return byContender(results, (row, contender) -> text(row, results.cell(row, contender)));
   }
 
-  /**
-   * Each contender's median, and its multiple of etcd's: in bold if the difference exceeds the
-   * noise.
-   */
+  /** Each contender's median, and its multiple of the peer's. */
   static Grid brief(Results results) {
     List<Results.Pairing> pairings = results.pairings();
     return byContender(
@@ -39,10 +36,7 @@ public record Grid(List<String> heads, List<List<String>> rows) {
               pairings.stream()
                   .filter(pair -> pair.row() == row && pair.contender().equals(contender))
                   .filter(pair -> !pair.peer().isBaseline())
-                  .map(Results.Pairing::ratio)
-                  .map(
-                      ratio ->
-                          ratio.exceedsNoise() ? " **" + ratio.times() + "**" : " " + ratio.times())
+                  .map(pair -> " " + pair.ratio().times())
                   .collect(Collectors.joining());
           return number(cell.median(Measured::value))
               + p99(row, cell, " (%s)")

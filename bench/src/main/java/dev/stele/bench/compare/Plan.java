@@ -6,6 +6,7 @@ import dev.stele.bench.system.Security;
 import dev.stele.bench.system.Servers;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
@@ -45,20 +46,26 @@ record Plan(
           Row.GET_64,
           Row.FAILOVER);
 
-  /** The rows of the manual's performance page. */
+  /** The published rows: what most users meet, and few enough that each can run long. */
   static final List<Row> HEADLINE =
-      List.copyOf(
-          EnumSet.complementOf(
-              EnumSet.of(
-                  Row.FIRST_TERM,
-                  Row.TLS_PUT_1,
-                  Row.GET_512,
-                  Row.LOCAL_GET_64,
-                  Row.MIX_64,
-                  Row.TXN_64,
-                  Row.CLAIMS,
-                  Row.KUBE_CACHE,
-                  Row.RESTART)));
+      List.of(
+          Row.FIRST_CALL,
+          Row.FIRST_PUTS,
+          Row.FIRST_EVENTS,
+          Row.LIGHT_MEMORY,
+          Row.PUT_1,
+          Row.PUT_64,
+          Row.GET_64,
+          Row.LOCK_1,
+          Row.LOCK_8,
+          Row.EMBEDDED_START,
+          Row.EMBEDDED_CPU,
+          Row.EMBEDDED_MEMORY,
+          Row.CLAIMS_SPREAD,
+          Row.KUBE_LIST,
+          Row.GC_PAUSE,
+          Row.FAILOVER,
+          Row.LARGE_MEMORY);
 
   /** Adds the rows that the memory row needs, and sorts them. */
   Plan {
@@ -85,18 +92,24 @@ record Plan(
     }
   }
 
-  /** The turns, in the order A B C A B C. Contenders that differ only in their client share one. */
+  /**
+   * The turns, in the order A B C, C B A, so that a drift of the machine does not favor the same
+   * system in every round. Contenders that differ only in their client share one.
+   */
   List<Turn> turns() {
     List<Turn> turns = new ArrayList<>();
+    List<Servers> order =
+        new ArrayList<>(contenders.stream().map(Contender::servers).distinct().toList());
     for (int round = 1; round <= rounds; round++) {
       for (Security security : Security.values()) {
-        for (Servers servers : contenders.stream().map(Contender::servers).distinct().toList()) {
+        for (Servers servers : order) {
           List<Step> steps = steps(round, servers, security);
           if (!steps.isEmpty() && servers.missing().isEmpty()) {
             turns.add(new Turn(round, servers, security, steps));
           }
         }
       }
+      Collections.reverse(order);
     }
     return turns;
   }

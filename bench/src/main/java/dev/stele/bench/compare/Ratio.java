@@ -15,7 +15,7 @@ record Ratio(double value, Verdict verdict) {
 
   private static final int MIN_ROUNDS = 3;
 
-  /** How the contender stands. */
+  /** The outcome of one run. {@code .ci/record} publishes it only if a second run agrees. */
   enum Verdict {
     AHEAD,
     BEHIND,
@@ -55,10 +55,6 @@ record Ratio(double value, Verdict verdict) {
       verdict = Verdict.WITHIN_NOISE;
     }
     return Optional.of(new Ratio(value, verdict));
-  }
-
-  boolean exceedsNoise() {
-    return verdict == Verdict.AHEAD || verdict == Verdict.BEHIND;
   }
 
   String times() {

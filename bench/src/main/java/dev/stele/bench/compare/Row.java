@@ -41,7 +41,7 @@ public enum Row {
   /** Fewer conflicts for systems whose clients choose the item. */
   CLAIMS_SPREAD("claims, on etcd among the first 100", Kind.CLAIM, 50, Unit.CLAIMS),
   KUBE_CREATE("synthetic Kubernetes: create 10,000 objects", Kind.KUBERNETES, 64, Unit.MILLIS),
-  KUBE_LIST("synthetic Kubernetes: list them in pages of 500", Kind.KUBERNETES, 1, Unit.MILLIS),
+  KUBE_LIST("synthetic Kubernetes: list in pages of 500", Kind.KUBERNETES, 1, Unit.MILLIS),
   TLS_KUBE_LIST("synthetic Kubernetes: list them over TLS", Kind.KUBERNETES, 1, Unit.MILLIS),
   KUBE_CACHE("synthetic Kubernetes: fill a watch cache", Kind.KUBERNETES, 1, Unit.MILLIS),
   /** Covers all rows since the warm-up, through all clients of the cluster. */

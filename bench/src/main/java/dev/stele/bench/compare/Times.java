@@ -35,8 +35,8 @@ record Times(
   /** For the manual's performance page. */
   static final Times HEADLINE =
       new Times(
-          Duration.ofSeconds(6),
-          Duration.ofSeconds(2),
+          FULL.warmup,
+          Duration.ofSeconds(8),
           FULL.settle,
           FULL.paced,
           FULL.restartKeys,

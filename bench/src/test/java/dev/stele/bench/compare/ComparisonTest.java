@@ -108,7 +108,7 @@ final class ComparisonTest {
 
     assertThat(steps)
         .filteredOn(step -> step.endsWith("put-1"))
-        .containsExactly("stele put-1", "etcd put-1", "stele put-1", "etcd put-1");
+        .containsExactly("stele put-1", "etcd put-1", "etcd put-1", "stele put-1");
     assertThat(stele.started).hasSize(2).allMatch(cluster -> cluster.closed.get() == 1);
     assertThat(folder.resolve("data")).doesNotExist();
     assertThat(results.partial()).isFalse();

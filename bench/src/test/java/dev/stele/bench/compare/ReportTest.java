@@ -74,8 +74,7 @@ final class ReportTest {
         .singleElement()
         .extracting(pair -> pair.ratio().text())
         .isEqualTo(ratio);
-    assertThat(Grid.brief(results).markdown().contains("**"))
-        .isEqualTo(ratio.matches(".*(ahead|behind)"));
+    assertThat(Grid.brief(results).markdown()).doesNotContain("**", "ahead", "behind");
   }
 
   @Test
@@ -84,7 +83,7 @@ final class ReportTest {
         .write(folder);
 
     assertThat(Files.readString(folder.resolve("report.md")))
-        .contains("| put, 64 clients | ops/s | 140 (30.0) **1.40×** | 100 (30.0) |")
+        .contains("| put, 64 clients | ops/s | 140 (30.0) 1.40× | 100 (30.0) |")
         .contains("| 140 (130–150), p99 30.0 ms |");
     assertThat(Files.readAllLines(folder.resolve("results.csv")))
         .hasSize(7)
@@ -113,7 +112,11 @@ final class ReportTest {
         .startsWith(before.substring(0, before.indexOf(Report.BEGIN)))
         .endsWith(before.substring(before.indexOf(Report.END)))
         .containsOnlyOnce("| put, 64 clients |")
-        .contains("`stele bench compare --rounds 3`", "(compare.svg)", "**1.40×**");
+        .contains(
+            "`stele bench compare --rounds 3`",
+            "(compare.svg)",
+            " 1.40× |",
+            "One run gives no verdict");
     assertThat(folder.resolve("compare.svg")).isNotEmptyFile();
   }
 
