@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -55,13 +57,19 @@ final class ReleaseRecordTest {
       esac
       """;
 
+  /** {@code measured ID=OUTCOME...} sets the output of the next comparison. */
   private static final String COMPARISON =
       """
-      jq -n '["failover", "claims-spread", "get-64", "put-64", "put-1", "watch-delay", "light-memory", "large-memory"] | {
-        rounds: 3, machine: {cores: 2}, contenders: [{name: "stele"}, {name: "etcd", version: "etcd Version: 3.5.1"}],
-        rows: map({id: ., figures: [{contender: "stele", median: 1234567.4}, {contender: "etcd", median: 0.876}]}),
-        ratios: map({row: ., of: "stele", peer: "etcd", verdict: "behind"})
-      }' >../complete
+      measured() {
+        jq -n '$ARGS.positional | map(split("=") | {id: .[0], outcome: .[1]} | select(.outcome != "absent")
+            | .peer = if .id == "lock-1" then "curator" else "etcd" end) | {
+          rounds: 3, machine: {cores: 2, fsyncP50Micros: 300}, contenders: [{version: "etcd Version: 3.5.1"}],
+          rows: map({id, title: .id, unit: "ms", figures: [{contender: "stele", median: 1234567.4, errors: 0},
+            {contender: .peer, median: 0.876, errors: (if .outcome == "errors" then 1 else 0 end)}]}),
+          ratios: map({row: .id, of: "stele", peer, verdict: (.outcome | sub("errors"; "ahead"))})
+        }' --args "$@" >../comparison
+      }
+      amend() { jq "$1" ../comparison >../amended && mv ../amended ../comparison; }
       """;
 
   @TempDir private Path directory;
@@ -78,6 +86,7 @@ final class ReleaseRecordTest {
             ".ci/record",
             ".ci/long-run",
             "README.md",
+            "docs/internals/performance.md",
             "docs/internals/testing.md")) {
       Files.createDirectories(tree.resolve(file).getParent());
       Files.copy(Manual.ROOT.resolve(file), tree.resolve(file), COPY_ATTRIBUTES);
@@ -128,7 +137,7 @@ final class ReleaseRecordTest {
             """
             pass_all
             record --arg old "$(git rev-parse old)" --arg previous "$(git rev-parse previous)" '
-              del(.compare) | .aging.result = "failed" | .memory.result = "unfinished"
+              del(.["compare-2"]) | .aging.result = "failed" | .memory.result = "unfinished"
               | .ratis.commit = $old | .cli.commit = $previous | .rest.commit = "0123456789"'
             sed -i 's/| failed |/| passed |/' docs/internals/testing.md
             release
@@ -136,7 +145,7 @@ final class ReleaseRecordTest {
 
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.output())
-        .contains("compare: missing", "aging: failed", "memory: unfinished")
+        .contains("compare-2: missing", "aging: failed", "memory: unfinished")
         .containsPattern("ratis: .* predates the previous release")
         .containsPattern("cli: .* predates the previous release")
         .containsPattern("rest: .* not in the history")
@@ -220,28 +229,65 @@ final class ReleaseRecordTest {
   }
 
   @Test
-  void onlyACompleteComparisonReachesTheReadme() throws Exception {
-    Path readme = tree.resolve("README.md");
-    String before = Files.readString(readme);
-    succeed(COMPARISON);
+  void onlyTwoCompleteRunsOfTheSameCodeAndSetupArePublished() throws Exception {
+    String pages = "cat README.md docs/internals/performance.md";
+    String before = succeed(pages);
+    String measured = "measured failover=behind lock-1=behind; ";
+    succeed(measured + "long_run compare-1");
 
     for (String flaw :
         List.of(".rows[0].figures[0].problem = \"timeout\"", ".warnings = [\"another JVM\"]")) {
-      run("jq '" + flaw + "' ../complete >../comparison; long_run compare");
-      assertThat(resultOf("compare")).as(flaw).isEqualTo("failed");
-      assertThat(readme).hasContent(before);
+      run(measured + "amend '" + flaw + "'; long_run compare-2");
+      assertThat(resultOf("compare-2")).as(flaw).isEqualTo("failed");
     }
+    succeed(measured + "amend .machine.cores=4; long_run compare-2");
+    assertThat(resultOf("compare-1")).as("on another machine").isEqualTo("null");
+    succeed("touch server/src/main/A.java; commit Change; long_run compare-1");
+    assertThat(resultOf("compare-2")).as("of other code").isEqualTo("null");
+    assertThat(succeed(pages)).isEqualTo(before);
 
-    succeed("cp ../complete ../comparison; long_run compare");
-    assertThat(readme)
+    succeed("commit Record; amend .rows[0].figures[0].median=12.34; long_run compare-2");
+    assertThat(tree.resolve("README.md"))
         .content()
-        .contains("against etcd 3.5.1, on 2 cores", "killed | 1,234,567 ms | 0.88 ms | etcd |")
-        .containsOnlyOnce("| | Stele | etcd | better |")
-        .endsWith(before.substring(before.indexOf("<!-- End of")));
+        .contains("on 4 cores", "etcd 3.5.1", "Curator: 0.88 / 0.88 | Curator |")
+        .containsOnlyOnce("killed, ms | 1,234,567 / 12.3 | etcd: 0.88 / 0.88 | etcd |")
+        .contains("| contended claims per second | not measured |");
+    String generated = "(?s)<!-- Generated.*?<!-- End";
+    assertThat(succeed(pages).replaceAll(generated, ""))
+        .isEqualTo(before.replaceAll(generated, ""));
+  }
+
+  @Test
+  void aVerdictNeedsTwoRunsThatAgree() throws Exception {
+    List<String> outcomes =
+        List.of("ahead", "behind", "within noise", "too few rounds", "errors", "absent");
+    Map<String, String> winners = Map.of("ahead,ahead", "Stele", "behind,behind", "etcd");
+    StringBuilder first = new StringBuilder("measured");
+    StringBuilder second = new StringBuilder("measured");
+    Map<String, String> expected = new HashMap<>();
+    for (String one : outcomes) {
+      for (String other : outcomes) {
+        String row = one + "," + other;
+        first.append(" '" + row + "=" + one + "'");
+        second.append(" '" + row + "=" + other + "'");
+        expected.put(
+            row,
+            winners.getOrDefault(
+                row, row.contains("errors") ? "no verdict: errors" : "no verdict"));
+      }
+    }
+    expected.remove("absent,absent");
+
+    succeed(first + "; long_run compare-1; " + second + "; long_run compare-2");
+
+    String page = Files.readString(tree.resolve("docs/internals/performance.md"));
+    expected.forEach(
+        (row, verdict) ->
+            assertThat(page).containsPattern("(?m)^. " + row + " .* \\| " + verdict + " .$"));
   }
 
   private String resultOf(String part) throws Exception {
-    return succeed("jq -r ." + part + ".result .ci/long-run.json").strip();
+    return succeed("jq -r '.[\"" + part + "\"].result' .ci/long-run.json").strip();
   }
 
   private String succeed(String script) throws Exception {
@@ -253,7 +299,7 @@ final class ReleaseRecordTest {
   private Result run(String script) throws IOException, InterruptedException {
     Path output = directory.resolve("output");
     ProcessBuilder builder =
-        new ProcessBuilder("bash", "-c", FUNCTIONS + script)
+        new ProcessBuilder("bash", "-c", FUNCTIONS + COMPARISON + script)
             .directory(tree.toFile())
             .redirectErrorStream(true)
             .redirectOutput(output.toFile());
