@@ -91,7 +91,7 @@ final class BarChart {
     text(MARGIN, 34, "font-size='20' font-weight='600'", TITLE);
     int x = MARGIN;
     for (Contender contender : bars.stream().map(Results.Pairing::contender).distinct().toList()) {
-      bar(x, 52, BAR_HEIGHT, contender, true);
+      bar(x, 52, BAR_HEIGHT, contender);
       text(x + BAR_HEIGHT + 6, 65, "", contender.name());
       x += LEGEND_WIDTH;
     }
@@ -103,7 +103,7 @@ final class BarChart {
         text(AXIS_X - GAP, y + 12, "text-anchor='end'", pair.row().title);
       }
       int width = (int) (Math.min(pair.ratio().value(), LONGEST_BAR) * UNIT_WIDTH);
-      bar(AXIS_X, y, width, pair.contender(), pair.ratio().exceedsNoise());
+      bar(AXIS_X, y, width, pair.contender());
       text(
           AXIS_X + Math.max(width, UNIT_WIDTH) + 6, y + 12, "font-size='13'", pair.ratio().times());
       y += BAR_HEIGHT;
@@ -115,7 +115,7 @@ final class BarChart {
         MARGIN,
         y + 36,
         "",
-        "Longer is better; the line is etcd. Pale bars are within the noise. Bars are cut at 3×.");
+        "Longer is better; the line is etcd. One run gives no verdict. Bars are cut at 3×.");
     return String.format(
         Locale.ROOT,
         "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 %1$d %2$d' width='%1$d' height='%2$d' role='img'"
@@ -127,10 +127,10 @@ final class BarChart {
         shapes);
   }
 
-  private void bar(int x, int y, int width, Contender contender, boolean solid) {
+  private void bar(int x, int y, int width, Contender contender) {
     add(
-        "<rect x='%d' y='%d' width='%d' height='%d' fill='%s' opacity='%s'/>",
-        x, y, width, BAR_HEIGHT - 2, COLORS.get(contender.client()), solid ? "1" : "0.4");
+        "<rect x='%d' y='%d' width='%d' height='%d' fill='%s'/>",
+        x, y, width, BAR_HEIGHT - 2, COLORS.get(contender.client()));
   }
 
   private void text(int x, int y, String attributes, String text) {
