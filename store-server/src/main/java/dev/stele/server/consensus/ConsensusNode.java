@@ -5,6 +5,7 @@ import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.CheckpointDownloader.Setup;
+import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.propose.Proposer;
 import dev.stele.server.consensus.propose.QuorumClock;
 import dev.stele.server.consensus.propose.StoreClock;
@@ -287,6 +288,10 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   private void begin() throws IOException {
     sweeper.start();
     raft.start();
+    if (raft.cluster().nodes().size() != 1) {
+      // Loading classes would prolong the first failover.
+      EntryCodec.preload();
+    }
     channels.follow(raft.cluster());
     proposer.start(raft.senderThread());
     metrics.bind();

@@ -37,11 +37,8 @@ public final class BodyCodecs {
   /** Encodes a body as a protocol message. */
   public abstract static class MessageCodec<T, M extends MessageLite>
       implements BodyCodec<T>, Bodies.Copying {
-    private final Parser<M> parser;
-
-    protected MessageCodec(Parser<M> parser) {
-      this.parser = parser;
-    }
+    /** Not a field, so that a program loads only the messages of the kinds that it uses. */
+    protected abstract Parser<M> parser();
 
     /** Turns a body into its message. */
     public abstract M toMessage(T body);
@@ -71,7 +68,7 @@ public final class BodyCodecs {
     @Override
     public final T decode(byte[] bytes) {
       try {
-        return fromMessage(parser.parseFrom(bytes));
+        return fromMessage(parser().parseFrom(bytes));
       } catch (InvalidProtocolBufferException e) {
         throw new IllegalArgumentException(
             "body is not a valid message of its kind: " + e.getMessage(), e);
@@ -118,8 +115,9 @@ public final class BodyCodecs {
 
   /** {@link Claim} and its message. */
   public static final class ClaimCodec extends MessageCodec<Claim, dev.stele.proto.v1.Claim> {
-    public ClaimCodec() {
-      super(dev.stele.proto.v1.Claim.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.Claim> parser() {
+      return dev.stele.proto.v1.Claim.parser();
     }
 
     @Override
@@ -145,8 +143,9 @@ public final class BodyCodecs {
   /** {@link ConfigDocument} and its message. */
   public static final class ConfigDocumentCodec
       extends MessageCodec<ConfigDocument, dev.stele.proto.v1.ConfigDocument> {
-    public ConfigDocumentCodec() {
-      super(dev.stele.proto.v1.ConfigDocument.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.ConfigDocument> parser() {
+      return dev.stele.proto.v1.ConfigDocument.parser();
     }
 
     @Override
@@ -170,8 +169,9 @@ public final class BodyCodecs {
   /** {@link DesiredState} and its message. */
   public static final class DesiredStateCodec
       extends MessageCodec<DesiredState, dev.stele.proto.v1.DesiredState> {
-    public DesiredStateCodec() {
-      super(dev.stele.proto.v1.DesiredState.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.DesiredState> parser() {
+      return dev.stele.proto.v1.DesiredState.parser();
     }
 
     @Override
@@ -197,8 +197,9 @@ public final class BodyCodecs {
   /** {@link Endpoint} and its message. */
   public static final class EndpointCodec
       extends MessageCodec<Endpoint, dev.stele.proto.v1.Endpoint> {
-    public EndpointCodec() {
-      super(dev.stele.proto.v1.Endpoint.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.Endpoint> parser() {
+      return dev.stele.proto.v1.Endpoint.parser();
     }
 
     @Override
@@ -224,8 +225,9 @@ public final class BodyCodecs {
   /** {@link Failover} and its message. */
   public static final class FailoverCodec
       extends MessageCodec<Failover, dev.stele.proto.v1.Failover> {
-    public FailoverCodec() {
-      super(dev.stele.proto.v1.Failover.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.Failover> parser() {
+      return dev.stele.proto.v1.Failover.parser();
     }
 
     @Override
@@ -261,8 +263,9 @@ public final class BodyCodecs {
   /** {@link KindPolicy} and its message. */
   public static final class KindPolicyCodec
       extends MessageCodec<KindPolicy, dev.stele.proto.v1.KindPolicy> {
-    public KindPolicyCodec() {
-      super(dev.stele.proto.v1.KindPolicy.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.KindPolicy> parser() {
+      return dev.stele.proto.v1.KindPolicy.parser();
     }
 
     @Override
@@ -331,8 +334,9 @@ public final class BodyCodecs {
 
   /** {@link Member} and its message. */
   public static final class MemberCodec extends MessageCodec<Member, dev.stele.proto.v1.Member> {
-    public MemberCodec() {
-      super(dev.stele.proto.v1.Member.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.Member> parser() {
+      return dev.stele.proto.v1.Member.parser();
     }
 
     @Override
@@ -359,8 +363,9 @@ public final class BodyCodecs {
 
   /** {@link Pool} and its message. */
   public static final class PoolCodec extends MessageCodec<Pool, dev.stele.proto.v1.Pool> {
-    public PoolCodec() {
-      super(dev.stele.proto.v1.Pool.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.Pool> parser() {
+      return dev.stele.proto.v1.Pool.parser();
     }
 
     @Override
@@ -411,8 +416,9 @@ public final class BodyCodecs {
 
   /** {@link Rollout} and its message. */
   public static final class RolloutCodec extends MessageCodec<Rollout, dev.stele.proto.v1.Rollout> {
-    public RolloutCodec() {
-      super(dev.stele.proto.v1.Rollout.parser());
+    @Override
+    protected Parser<dev.stele.proto.v1.Rollout> parser() {
+      return dev.stele.proto.v1.Rollout.parser();
     }
 
     @Override

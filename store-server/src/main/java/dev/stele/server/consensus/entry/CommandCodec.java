@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.entry;
 
-import static java.util.stream.Collectors.toMap;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
@@ -57,8 +55,10 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Translates commands of the core to messages of the log, and back.
@@ -70,192 +70,216 @@ final class CommandCodec {
   /** The version of every command's rule, so far. */
   static final int VERSION = 1;
 
-  /** One row for each command. */
-  private static final List<Row<?, ?>> TABLE =
+  /** One row for each command, in groups that load on first use: a row costs five classes. */
+  private static final List<Supplier<List<Row<?, ?>>>> GROUPS =
       List.of(
-          new Row<>(
-              FormCluster.class,
-              CommandCase.FORM_CLUSTER,
-              Command::getFormCluster,
-              CommandCodec::formCluster,
-              (it, out) -> out.setFormCluster(form(it))),
-          new Row<>(
-              Put.class,
-              CommandCase.PUT,
-              Command::getPut,
-              CommandCodec::put,
-              (it, out) -> out.setPut(put(it))),
-          new Row<>(
-              Delete.class,
-              CommandCase.DELETE,
-              Command::getDelete,
-              CommandCodec::delete,
-              (it, out) -> out.setDelete(delete(it))),
-          new Row<>(
-              Txn.class,
-              CommandCase.TXN,
-              Command::getTxn,
-              CommandCodec::txn,
-              (it, out) -> out.setTxn(txn(it))),
-          new Row<>(
-              ExpireSessions.class,
-              CommandCase.EXPIRE_SESSIONS,
-              Command::getExpireSessions,
-              in ->
-                  new ExpireSessions(
-                      in.getIdsList().stream().map(CommandCodec::sessionId).toList()),
-              (it, out) -> out.setExpireSessions(expire(it))),
-          new Row<>(
-              Compact.class,
-              CommandCase.COMPACT,
-              Command::getCompact,
-              in -> new Compact(in.getRevision()),
-              (it, out) -> out.getCompactBuilder().setRevision(it.revision())),
-          new Row<>(
-              EtcdTxn.class,
-              CommandCase.ETCD_TXN,
-              Command::getEtcdTxn,
-              EtcdTxnCodec::fromMessage,
-              (it, out) -> out.setEtcdTxn(EtcdTxnCodec.toMessage(it))),
-          new Row<>(
-              EtcdCompact.class,
-              CommandCase.ETCD_COMPACT,
-              Command::getEtcdCompact,
-              in -> new EtcdCompact(in.getRevision()),
-              (it, out) -> out.getEtcdCompactBuilder().setRevision(it.revision())),
-          new Row<>(
-              RaiseFeatureLevel.class,
-              CommandCase.RAISE_FEATURE_LEVEL,
-              Command::getRaiseFeatureLevel,
-              in -> new RaiseFeatureLevel(in.getTo()),
-              (it, out) -> out.getRaiseFeatureLevelBuilder().setTo(it.to())),
-          new Row<>(
-              AcquireLease.class,
-              CommandCase.ACQUIRE_LEASE,
-              Command::getAcquireLease,
-              in ->
-                  new AcquireLease(
-                      in.getName(), in.getHolder(), in.getTtlMillis(), bytes(in.getMetadata())),
-              (it, out) ->
-                  out.getAcquireLeaseBuilder()
-                      .setName(it.name())
-                      .setHolder(it.holder())
-                      .setTtlMillis(it.ttlMillis())
-                      .setMetadata(bytes(it.metadata()))),
-          new Row<>(
-              ReleaseLease.class,
-              CommandCase.RELEASE_LEASE,
-              Command::getReleaseLease,
-              in -> new ReleaseLease(lease(in.getLease())),
-              (it, out) -> out.getReleaseLeaseBuilder().setLease(lease(it.lease()))),
-          new Row<>(
-              HandOverLease.class,
-              CommandCase.HAND_OVER_LEASE,
-              Command::getHandOverLease,
-              in -> new HandOverLease(lease(in.getLease()), in.getTo()),
-              (it, out) ->
-                  out.getHandOverLeaseBuilder().setLease(lease(it.lease())).setTo(it.to())),
-          new Row<>(
-              ExpireLease.class,
-              CommandCase.EXPIRE_LEASE,
-              Command::getExpireLease,
-              in -> new ExpireLease(in.getTerm(), lease(in.getLease())),
-              (it, out) ->
-                  out.getExpireLeaseBuilder().setTerm(it.term()).setLease(lease(it.lease()))),
-          new Row<>(
-              CheckpointLease.class,
-              CommandCase.CHECKPOINT_LEASE,
-              Command::getCheckpointLease,
-              in ->
-                  new CheckpointLease(
-                      in.getTerm(),
-                      lease(in.getLease()),
-                      in.hasRemainingMillis()
-                          ? OptionalLong.of(in.getRemainingMillis())
-                          : OptionalLong.empty()),
-              (it, out) -> {
-                out.getCheckpointLeaseBuilder().setTerm(it.term()).setLease(lease(it.lease()));
-                it.remainingMillis().ifPresent(out.getCheckpointLeaseBuilder()::setRemainingMillis);
-              }),
-          new Row<>(
-              RegisterMember.class,
-              CommandCase.REGISTER_MEMBER,
-              Command::getRegisterMember,
-              CommandCodec::register,
-              (it, out) -> out.setRegisterMember(register(it))),
-          new Row<>(
-              UpdateMember.class,
-              CommandCase.UPDATE_MEMBER,
-              Command::getUpdateMember,
-              CommandCodec::update,
-              (it, out) -> out.setUpdateMember(update(it))),
-          new Row<>(
-              DeregisterMember.class,
-              CommandCase.DEREGISTER_MEMBER,
-              Command::getDeregisterMember,
-              in -> new DeregisterMember(lease(in.getLease())),
-              (it, out) -> out.getDeregisterMemberBuilder().setLease(lease(it.lease()))),
-          new Row<>(
-              NextClaim.class,
-              CommandCase.NEXT_CLAIM,
-              Command::getNextClaim,
-              in -> new NextClaim(in.getPool(), lease(in.getLease())),
-              (it, out) ->
-                  out.getNextClaimBuilder().setPool(it.pool()).setLease(lease(it.lease()))),
-          new Row<>(
-              TakeOverClaim.class,
-              CommandCase.TAKE_OVER_CLAIM,
-              Command::getTakeOverClaim,
-              in -> new TakeOverClaim(key(in.getKey()), in.getEpoch(), lease(in.getLease())),
-              (it, out) ->
-                  out.getTakeOverClaimBuilder()
-                      .setKey(bytes(it.key().bytes()))
-                      .setEpoch(it.epoch())
-                      .setLease(lease(it.lease()))),
-          new Row<>(
-              DrainClaim.class,
-              CommandCase.DRAIN_CLAIM,
-              Command::getDrainClaim,
-              in ->
-                  new DrainClaim(
-                      key(in.getKey()),
-                      in.hasEpoch() ? OptionalLong.of(in.getEpoch()) : OptionalLong.empty(),
-                      in.getDeadlineMillis()),
-              (it, out) -> {
-                out.getDrainClaimBuilder()
+          CommandCodec::basicRows,
+          CommandCodec::leaseRows,
+          CommandCodec::maintenanceRows,
+          CommandCodec::etcdRows,
+          CommandCodec::memberRows,
+          CommandCodec::claimRows);
+
+  private static final Map<Class<?>, Row<?, ?>> BY_TYPE = new ConcurrentHashMap<>();
+  private static final Map<CommandCase, Row<?, ?>> BY_CASE = new ConcurrentHashMap<>();
+
+  private static List<Row<?, ?>> basicRows() {
+    return List.of(
+        new Row<>(
+            FormCluster.class,
+            CommandCase.FORM_CLUSTER,
+            Command::getFormCluster,
+            CommandCodec::formCluster,
+            (it, out) -> out.setFormCluster(form(it))),
+        new Row<>(
+            Put.class,
+            CommandCase.PUT,
+            Command::getPut,
+            CommandCodec::put,
+            (it, out) -> out.setPut(put(it))),
+        new Row<>(
+            Delete.class,
+            CommandCase.DELETE,
+            Command::getDelete,
+            CommandCodec::delete,
+            (it, out) -> out.setDelete(delete(it))),
+        new Row<>(
+            Txn.class,
+            CommandCase.TXN,
+            Command::getTxn,
+            CommandCodec::txn,
+            (it, out) -> out.setTxn(txn(it))));
+  }
+
+  private static List<Row<?, ?>> leaseRows() {
+    return List.of(
+        new Row<>(
+            AcquireLease.class,
+            CommandCase.ACQUIRE_LEASE,
+            Command::getAcquireLease,
+            in ->
+                new AcquireLease(
+                    in.getName(), in.getHolder(), in.getTtlMillis(), bytes(in.getMetadata())),
+            (it, out) ->
+                out.getAcquireLeaseBuilder()
+                    .setName(it.name())
+                    .setHolder(it.holder())
+                    .setTtlMillis(it.ttlMillis())
+                    .setMetadata(bytes(it.metadata()))),
+        new Row<>(
+            ReleaseLease.class,
+            CommandCase.RELEASE_LEASE,
+            Command::getReleaseLease,
+            in -> new ReleaseLease(lease(in.getLease())),
+            (it, out) -> out.getReleaseLeaseBuilder().setLease(lease(it.lease()))),
+        new Row<>(
+            HandOverLease.class,
+            CommandCase.HAND_OVER_LEASE,
+            Command::getHandOverLease,
+            in -> new HandOverLease(lease(in.getLease()), in.getTo()),
+            (it, out) -> out.getHandOverLeaseBuilder().setLease(lease(it.lease())).setTo(it.to())),
+        new Row<>(
+            ExpireLease.class,
+            CommandCase.EXPIRE_LEASE,
+            Command::getExpireLease,
+            in -> new ExpireLease(in.getTerm(), lease(in.getLease())),
+            (it, out) ->
+                out.getExpireLeaseBuilder().setTerm(it.term()).setLease(lease(it.lease()))),
+        new Row<>(
+            CheckpointLease.class,
+            CommandCase.CHECKPOINT_LEASE,
+            Command::getCheckpointLease,
+            in ->
+                new CheckpointLease(
+                    in.getTerm(),
+                    lease(in.getLease()),
+                    in.hasRemainingMillis()
+                        ? OptionalLong.of(in.getRemainingMillis())
+                        : OptionalLong.empty()),
+            (it, out) -> {
+              out.getCheckpointLeaseBuilder().setTerm(it.term()).setLease(lease(it.lease()));
+              it.remainingMillis().ifPresent(out.getCheckpointLeaseBuilder()::setRemainingMillis);
+            }));
+  }
+
+  private static List<Row<?, ?>> maintenanceRows() {
+    return List.of(
+        new Row<>(
+            ExpireSessions.class,
+            CommandCase.EXPIRE_SESSIONS,
+            Command::getExpireSessions,
+            in ->
+                new ExpireSessions(in.getIdsList().stream().map(CommandCodec::sessionId).toList()),
+            (it, out) -> out.setExpireSessions(expire(it))),
+        new Row<>(
+            Compact.class,
+            CommandCase.COMPACT,
+            Command::getCompact,
+            in -> new Compact(in.getRevision()),
+            (it, out) -> out.getCompactBuilder().setRevision(it.revision())),
+        new Row<>(
+            RaiseFeatureLevel.class,
+            CommandCase.RAISE_FEATURE_LEVEL,
+            Command::getRaiseFeatureLevel,
+            in -> new RaiseFeatureLevel(in.getTo()),
+            (it, out) -> out.getRaiseFeatureLevelBuilder().setTo(it.to())));
+  }
+
+  private static List<Row<?, ?>> etcdRows() {
+    return List.of(
+        new Row<>(
+            EtcdTxn.class,
+            CommandCase.ETCD_TXN,
+            Command::getEtcdTxn,
+            EtcdTxnCodec::fromMessage,
+            (it, out) -> out.setEtcdTxn(EtcdTxnCodec.toMessage(it))),
+        new Row<>(
+            EtcdCompact.class,
+            CommandCase.ETCD_COMPACT,
+            Command::getEtcdCompact,
+            in -> new EtcdCompact(in.getRevision()),
+            (it, out) -> out.getEtcdCompactBuilder().setRevision(it.revision())));
+  }
+
+  private static List<Row<?, ?>> memberRows() {
+    return List.of(
+        new Row<>(
+            RegisterMember.class,
+            CommandCase.REGISTER_MEMBER,
+            Command::getRegisterMember,
+            CommandCodec::register,
+            (it, out) -> out.setRegisterMember(register(it))),
+        new Row<>(
+            UpdateMember.class,
+            CommandCase.UPDATE_MEMBER,
+            Command::getUpdateMember,
+            CommandCodec::update,
+            (it, out) -> out.setUpdateMember(update(it))),
+        new Row<>(
+            DeregisterMember.class,
+            CommandCase.DEREGISTER_MEMBER,
+            Command::getDeregisterMember,
+            in -> new DeregisterMember(lease(in.getLease())),
+            (it, out) -> out.getDeregisterMemberBuilder().setLease(lease(it.lease()))));
+  }
+
+  private static List<Row<?, ?>> claimRows() {
+    return List.of(
+        new Row<>(
+            NextClaim.class,
+            CommandCase.NEXT_CLAIM,
+            Command::getNextClaim,
+            in -> new NextClaim(in.getPool(), lease(in.getLease())),
+            (it, out) -> out.getNextClaimBuilder().setPool(it.pool()).setLease(lease(it.lease()))),
+        new Row<>(
+            TakeOverClaim.class,
+            CommandCase.TAKE_OVER_CLAIM,
+            Command::getTakeOverClaim,
+            in -> new TakeOverClaim(key(in.getKey()), in.getEpoch(), lease(in.getLease())),
+            (it, out) ->
+                out.getTakeOverClaimBuilder()
                     .setKey(bytes(it.key().bytes()))
-                    .setDeadlineMillis(it.deadlineMillis());
-                it.epoch().ifPresent(out.getDrainClaimBuilder()::setEpoch);
-              }),
-          new Row<>(
-              ReleaseClaim.class,
-              CommandCase.RELEASE_CLAIM,
-              Command::getReleaseClaim,
-              in ->
-                  new ReleaseClaim(
-                      key(in.getKey()), in.getEpoch(), lease(in.getLease()), in.getRetire()),
-              (it, out) ->
-                  out.getReleaseClaimBuilder()
-                      .setKey(bytes(it.key().bytes()))
-                      .setEpoch(it.epoch())
-                      .setLease(lease(it.lease()))
-                      .setRetire(it.retire())),
-          new Row<>(
-              EndDrain.class,
-              CommandCase.END_DRAIN,
-              Command::getEndDrain,
-              in -> new EndDrain(in.getTerm(), key(in.getKey()), in.getRevision()),
-              (it, out) ->
-                  out.getEndDrainBuilder()
-                      .setTerm(it.term())
-                      .setKey(bytes(it.key().bytes()))
-                      .setRevision(it.revision())));
-
-  private static final Map<Class<?>, Row<?, ?>> BY_TYPE =
-      TABLE.stream().collect(toMap(Row::type, row -> row));
-
-  private static final Map<CommandCase, Row<?, ?>> BY_CASE =
-      TABLE.stream().collect(toMap(Row::field, row -> row));
+                    .setEpoch(it.epoch())
+                    .setLease(lease(it.lease()))),
+        new Row<>(
+            DrainClaim.class,
+            CommandCase.DRAIN_CLAIM,
+            Command::getDrainClaim,
+            in ->
+                new DrainClaim(
+                    key(in.getKey()),
+                    in.hasEpoch() ? OptionalLong.of(in.getEpoch()) : OptionalLong.empty(),
+                    in.getDeadlineMillis()),
+            (it, out) -> {
+              out.getDrainClaimBuilder()
+                  .setKey(bytes(it.key().bytes()))
+                  .setDeadlineMillis(it.deadlineMillis());
+              it.epoch().ifPresent(out.getDrainClaimBuilder()::setEpoch);
+            }),
+        new Row<>(
+            ReleaseClaim.class,
+            CommandCase.RELEASE_CLAIM,
+            Command::getReleaseClaim,
+            in ->
+                new ReleaseClaim(
+                    key(in.getKey()), in.getEpoch(), lease(in.getLease()), in.getRetire()),
+            (it, out) ->
+                out.getReleaseClaimBuilder()
+                    .setKey(bytes(it.key().bytes()))
+                    .setEpoch(it.epoch())
+                    .setLease(lease(it.lease()))
+                    .setRetire(it.retire())),
+        new Row<>(
+            EndDrain.class,
+            CommandCase.END_DRAIN,
+            Command::getEndDrain,
+            in -> new EndDrain(in.getTerm(), key(in.getKey()), in.getRevision()),
+            (it, out) ->
+                out.getEndDrainBuilder()
+                    .setTerm(it.term())
+                    .setKey(bytes(it.key().bytes()))
+                    .setRevision(it.revision())));
+  }
 
   /**
    * How one command is stored in the log.
@@ -284,6 +308,26 @@ final class CommandCodec {
 
   private CommandCodec() {}
 
+  private static <K> Row<?, ?> row(Map<K, Row<?, ?>> rows, K key) {
+    Row<?, ?> row = rows.get(key);
+    for (int i = 0; row == null; i++) {
+      load(GROUPS.get(i));
+      row = rows.get(key);
+    }
+    return row;
+  }
+
+  static void loadAll() {
+    GROUPS.forEach(CommandCodec::load);
+  }
+
+  private static void load(Supplier<List<Row<?, ?>>> group) {
+    for (Row<?, ?> row : group.get()) {
+      BY_TYPE.put(row.type(), row);
+      BY_CASE.put(row.field(), row);
+    }
+  }
+
   static dev.stele.server.core.command.Command command(Command message) {
     known(message, "a command, or a field of one");
     if (message.getVersion() != VERSION) {
@@ -293,11 +337,11 @@ final class CommandCodec {
       throw new NewerEntryException(
           "version " + message.getVersion() + " of " + message.getCommandCase());
     }
-    Row<?, ?> row = BY_CASE.get(message.getCommandCase());
-    if (row == null) {
+    if (message.getCommandCase() == CommandCase.COMMAND_NOT_SET) {
       throw new CorruptEntryException("a command is empty");
     }
-    dev.stele.server.core.command.Command command = row.read(message);
+    dev.stele.server.core.command.Command command =
+        row(BY_CASE, message.getCommandCase()).read(message);
     return message.hasSession() ? once(message.getSession(), command) : command;
   }
 
@@ -509,9 +553,9 @@ final class CommandCodec {
     Command.Builder message = Command.newBuilder().setVersion(VERSION);
     if (command instanceof IdempotentWrite once) {
       message.setSession(tag(once.tag()));
-      BY_TYPE.get(once.write().getClass()).write(once.write(), message);
+      row(BY_TYPE, once.write().getClass()).write(once.write(), message);
     } else {
-      BY_TYPE.get(command.getClass()).write(command, message);
+      row(BY_TYPE, command.getClass()).write(command, message);
     }
     return message.build();
   }

@@ -33,6 +33,11 @@ public final class EntryCodec {
 
   private EntryCodec() {}
 
+  /** Loads the classes of all commands, which otherwise load on first use. */
+  public static void preload() {
+    CommandCodec.loadAll();
+  }
+
   /** A command that is ready to be encoded, and whose size is known. */
   public static final class Prepared {
     private final Command command;
