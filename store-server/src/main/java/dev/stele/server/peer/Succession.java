@@ -73,6 +73,10 @@ final class Succession {
     if (nowNanos - preferredNanos > PRIORITY_MEMORY.toNanos()) {
       doublings = 0;
     }
+    if (peers.isEmpty()) {
+      reset();
+      return Optional.empty();
+    }
     for (Cause cause : Cause.values()) {
       List<NodeResponse> better =
           peers.stream().filter(peer -> isBetter(cause, self, peer)).toList();
