@@ -3,11 +3,40 @@ package dev.stele.server.consensus.ratis.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.testsupport.Seeds;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** Checks what a leader sends, and how it handles the answers. */
 final class AppendPipelineTest {
+  private static final int SCHEDULES = 40 * Integer.getInteger("simulations", 1);
+  private static final int ENTRIES = 120;
+
+  @Test
+  void followerConvergesOverEveryKindOfConnection() {
+    long first = Seeds.of("append.seed");
+    System.out.println("append schedules from seed " + first + " on: " + SCHEDULES);
+    for (long seed = first; seed < first + SCHEDULES; seed++) {
+      Random random = new Random(seed);
+      SimFollower world = new SimFollower(random);
+      world.begin(1 + random.nextInt(20), random.nextInt(20));
+      world.lossy = random.nextInt(3) == 0 ? 0.2 : 0;
+      world.reordering = random.nextBoolean();
+      world.breaking = random.nextInt(3) == 0 ? 0.02 : 0;
+      world.failing = random.nextInt(4) == 0 ? 0.1 : 0;
+      world.spare = seed % 2 == 0;
+      for (int i = 0; i < ENTRIES; i++) {
+        world.append();
+        world.runFor(random.nextInt(3_000_000));
+      }
+      world.heal();
+      world.runFor(20_000_000_000L);
+
+      assertThat(world.isWhole()).as("seed %d: %s", seed, world).isTrue();
+      assertThat(world.followersCommit()).as("seed %d", seed).isEqualTo(world.committed());
+    }
+  }
+
   @Test
   void anIdleFollowerThatLostItsLastAppendGetsItAgain() {
     SimFollower world = new SimFollower(new Random(1));

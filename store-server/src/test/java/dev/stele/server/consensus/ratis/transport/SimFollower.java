@@ -16,8 +16,8 @@ import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A leader with one scripted follower, in simulated time, for tests of a pipeline's pacing. {@link
- * RaftSimulationTest} covers random faults.
+ * Simulates a leader with one follower. Their connection loses, delays and reorders messages, and
+ * breaks. Everything runs in one thread, with simulated time. The follower behaves like Ratis's.
  */
 final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   static final long SILENCE_NANOS = 1_200_000_000;
@@ -29,7 +29,9 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
 
   final AppendPipeline pipeline = new AppendPipeline(this, this, RETRY_NANOS, SILENCE_NANOS);
   double lossy;
+  double breaking;
   double failing;
+  boolean reordering;
   boolean spare;
   long extraSyncNanos;
   boolean silent;
@@ -87,6 +89,9 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   private void tick() {
+    if (random.nextDouble() < breaking) {
+      breakDown();
+    }
     pipeline.pump();
     after(TICK_NANOS, this::tick);
   }
@@ -94,6 +99,13 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   void append() {
     leadersTerms.add(LEADERS_TERM);
     pipeline.pump();
+  }
+
+  void heal() {
+    lossy = 0;
+    breaking = 0;
+    failing = 0;
+    leadersTerms.add(LEADERS_TERM);
   }
 
   /** It joins with all of its log committed, and the leader has purged what they could compare. */
@@ -180,8 +192,11 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     }
     long at = connection;
     long delay = 50_000L + random.nextInt(2_000_000);
-    lastArrival = Math.max(lastArrival + 1, now + delay);
-    after(lastArrival - now, () -> arrived(request, sent, at));
+    if (!reordering) {
+      lastArrival = Math.max(lastArrival + 1, now + delay);
+      delay = lastArrival - now;
+    }
+    after(delay, () -> arrived(request, sent, at));
   }
 
   private void arrived(AppendEntriesRequestProto request, AppendPipeline.Sent sent, long at) {
