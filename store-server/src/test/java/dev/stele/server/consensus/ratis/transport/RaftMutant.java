@@ -3,110 +3,201 @@ package dev.stele.server.consensus.ratis.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.consensus.readindex.LeadershipConfirmer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
-import javax.tools.StandardJavaFileManager;
-import javax.tools.StandardLocation;
+import java.util.stream.Stream;
 import javax.tools.ToolProvider;
+import org.jspecify.annotations.Nullable;
 
-/** Bugs that {@link RaftSimulationTest} must catch. Each is one edit to a production source. */
-enum RaftMutant {
+/**
+ * Bugs that {@link RaftSimulationTest} must catch. Each replaces one expression or statement of a
+ * production source.
+ */
+public enum RaftMutant {
   HEARTBEAT_ACKNOWLEDGES_UNSYNCED_ENTRIES(
-      AppendPipeline.class,
+      "AppendPipeline",
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "sent.checked",
-      "durability"),
-  REJECTION_IS_IGNORED(AppendPipeline.class, "leading.next(next);", "", "liveness"),
-  TWO_VOTES_IN_A_TERM(VoteRule.class, "other.isPresent()", "false", "election safety"),
+      "match index",
+      3),
+  REJECTION_IS_IGNORED("AppendPipeline", "leading.next(next);", "", "liveness", 1),
+  TWO_VOTES_IN_A_TERM("VoteRule", "other.isPresent()", "false", "election safety", 13),
   VOTE_IGNORES_THE_LAST_TERM(
-      VoteRule.class,
+      "VoteRule",
       "last.compareTo(candidateLast) <= 0",
       "last.getIndex() <= candidateLast.getIndex()",
-      "leader completeness"),
+      "leader completeness",
+      4),
   MINORITY_COMMITS(
-      DirectCommit.class,
+      "DirectCommit",
       "matches[matches.length / 2]",
       "matches[matches.length - 1]",
-      "durability"),
+      "durability",
+      1),
   OLD_VOTERS_COMMIT(
-      DirectCommit.class,
-      "if (nodes != configuration)",
-      "if (configuration == null)",
-      "durability"),
-  READ_BEFORE_LEADER_IS_READY(
-      LeadershipConfirmer.class, "raft.leaderReady()", "true", "stale read"),
+      "DirectCommit", "nodes != configuration", "configuration == null", "durability", 3),
+  READ_BEFORE_LEADER_IS_READY("LeadershipConfirmer", "raft.leaderReady()", "true", "stale read", 3),
   APPEND_IS_ACKNOWLEDGED_AFTER_A_VOTE(
-      InboundConnections.class,
+      "InboundConnections",
       "taken && division().getInfo().getCurrentTerm() > leaderTerm",
       "false",
-      "leader completeness"),
+      "leader completeness",
+      67),
   RESTARTED_FOLLOWER_GETS_NO_SECOND_NOTIFICATION(
-      PipelinedLogAppender.class, "notifier.forgetInstalled();", "", "liveness"),
+      "PipelinedLogAppender", "notifier.forgetInstalled();", "", "liveness", 131),
+  CONFIGURATION_IS_COMMITTED_DIRECTLY(
+      "DirectCommit",
+      "nodes.getLogEntryIndex() > log.getLastCommittedIndex()",
+      "false",
+      "liveness",
+      11),
+  VOTE_IN_A_KNOWN_TERM_IS_NOT_SAVED(
+      "VoteRule", "newTerm || (binding && upToDate)", "newTerm", "durable vote", 7),
+  VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 5),
+  VOTE_IS_SENT_BEFORE_ITS_SYNC(
+      "InboundConnections",
+      "sendReply(caller, call, work.run(), 0);",
+      "caller.answer(call, work.run());",
+      "durable vote",
+      1),
+  APPEND_IS_ACKNOWLEDGED_BEFORE_THE_TERM_IS_SYNCED(
+      "InboundConnections", "settings.votes().isDurable(term)", "true", "durable term", 1),
+  FORGOTTEN_CONFIGURATION_IS_NOT_RESTORED(
+      "RaftRoles", "restoreConfigurations(division, committed);", "", "configuration", 1),
+  LATER_TERM_CONFIRMS_A_READ(
+      "LeadershipConfirmer",
+      "answer.term() == start.term()",
+      "answer.term() >= start.term()",
+      "stale read",
+      86),
+  MINORITY_CONFIRMS_A_READ(
+      "LeadershipConfirmer", "2 * count > voters.size()", "count > 1", "stale read", 67),
+  READ_JOINS_A_RUNNING_QUORUM_CHECK(
+      "RequestCoalescer",
+      "sweeper.arm();",
+      "if (current.get() != null) current.get().requests.add(queue.remove());",
+      "stale read",
+      23),
+  READ_DOES_NOT_WAIT_FOR_APPLY(
+      "AppliedIndex", "position.index() >= index", "true", "stale read", 1),
+  OLD_ENTRIES_ARE_SENT_WITH_THE_NEW_TERM(
+      "AppendRequests",
+      "new AppendRequest(header, previousTerm, next - 1, entries, Math.min(committed, matched))",
+      "new AppendRequest(header, previousTerm, next - 1,"
+          + " entries.stream().map(e -> e.toBuilder().setTerm(term).build()).toList(), -1)",
+      "log matching",
+      1),
 
   /** Fixed in e7e52262. */
   HISTORY_IS_CHECKED_ONLY_FOR_APPENDS_AND_VOTES(
-      InboundConnections.class,
-      "settings.history().admit(",
+      "InboundConnections",
+      "settings.history().admit(addresses, request);",
       "if (request instanceof AppendEntriesRequestProto"
-          + " || request instanceof RequestVoteRequestProto) settings.history().admit(",
-      "stale read"),
+          + " || request instanceof RequestVoteRequestProto)"
+          + " settings.history().admit(addresses, request);",
+      "stale read",
+      7),
 
   /** Fixed in 0cb87974, like the next one. */
   SNAPSHOT_RESPONSE_SETS_MATCH_INDEX(
-      SnapshotNotifier.class,
+      "SnapshotNotifier",
       "installed = index;",
-      "installed = index; follower.updateMatchIndex(index);",
-      "match index"),
+      "installed = index; follower.setSnapshotIndex(index);"
+          + " appender.getLeaderState().onFollowerCommitIndex(follower, index);",
+      "match index",
+      62),
   FOLLOWER_COMMIT_SETS_MATCH_INDEX(
-      AppendPipeline.class,
+      "AppendPipeline",
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "reply.getFollowerCommit()",
-      "match index"),
+      "match index",
+      5),
 
   /** Fixed in f685273f, like the next two. */
   HEARTBEAT_COMMITS_UNCHECKED_ENTRY(
-      AppendRequests.class, "? -1 : next - 1", "? 0 : next - 1", "state machine safety"),
+      "AppendRequests",
+      "previousTerm == AppendRequest.NO_TERM ? -1 : next - 1",
+      "previousTerm == AppendRequest.NO_TERM ? 0 : next - 1",
+      "state machine safety",
+      187),
   LOST_ACKNOWLEDGEMENT_KEEPS_MATCH_INDEX_LOW(
-      PipelinedLogAppender.class,
+      "PipelinedLogAppender",
       "getFollower().updateMatchIndex(match)",
       "(!reply.getIsHearbeat() || match() < notifier.installed())"
           + " && getFollower().updateMatchIndex(match)",
-      "liveness"),
+      "liveness",
+      27),
   LOST_ACKNOWLEDGEMENT_AFTER_SNAPSHOT_BLOCKS_APPENDS(
-      PipelinedLogAppender.class, "next(reply.getFollowerCommit() + 1);", "", "liveness");
+      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 74);
+
+  private static @Nullable RaftMutant active;
 
   /** The property that the mutant violates. */
   final String violated;
 
-  private final Class<?> type;
+  /** Where the search begins: a seed that once caught it. An outdated one only costs time. */
+  final int firstSeed;
+
+  private final String type;
   private final String original;
   private final String replacement;
 
-  RaftMutant(Class<?> type, String original, String replacement, String violated) {
+  RaftMutant(String type, String original, String replacement, String violated, int firstSeed) {
     this.type = type;
     this.original = original;
     this.replacement = replacement;
     this.violated = violated;
+    this.firstSeed = firstSeed;
   }
 
-  void compileTo(Path directory, StandardJavaFileManager files) throws IOException {
-    Path file = Path.of("src/main/java", type.getName().replace('.', '/') + ".java");
-    String source = Files.readString(file);
-    assertThat(source).as("the code that %s edits", this).containsOnlyOnce(original);
-    Path edited =
-        Files.writeString(
-            directory.resolve(file.getFileName()), source.replace(original, replacement));
-    files.setLocationFromPaths(StandardLocation.CLASS_OUTPUT, List.of(directory));
-    List<String> options =
-        List.of("-proc:none", "-Xlint:-options", "-source", "17", "-target", "17");
+  static void activate(@Nullable RaftMutant mutant) {
+    active = mutant;
+  }
+
+  /** Called by the edited sources. */
+  public boolean isActive() {
+    return active == this;
+  }
+
+  /** Compiles all mutants into one copy, because loading and warming up a copy takes a second. */
+  static void compileTo(Path directory) throws IOException {
+    List<String> arguments =
+        new ArrayList<>(List.of("-proc:none", "-Xlint:-options", "-source", "17", "-target", "17"));
+    arguments.addAll(List.of("-encoding", "UTF-8", "-d", directory.toString()));
+    try (Stream<Path> files = Files.walk(Path.of("src/main/java/dev/stele/server/consensus"))) {
+      for (Path file : files.toList()) {
+        List<RaftMutant> mutants =
+            Stream.of(values()).filter(mutant -> file.endsWith(mutant.type + ".java")).toList();
+        if (!mutants.isEmpty()) {
+          String source = edit(Files.readString(file), mutants);
+          arguments.add(
+              Files.writeString(directory.resolve(file.getFileName()), source).toString());
+        }
+      }
+    }
     assertThat(
             ToolProvider.getSystemJavaCompiler()
-                .getTask(null, files, null, options, null, files.getJavaFileObjects(edited))
-                .call())
-        .as("%s compiles", this)
-        .isTrue();
+                .run(null, null, null, arguments.toArray(String[]::new)))
+        .as("the compiler's exit code")
+        .isZero();
+  }
+
+  private static String edit(String source, List<RaftMutant> mutants) {
+    String edited = source;
+    for (RaftMutant mutant : mutants) {
+      assertThat(source).as("the code that %s edits", mutant).containsOnlyOnce(mutant.original);
+      edited = edited.replace(mutant.original, mutant.conditional());
+    }
+    return edited;
+  }
+
+  private String conditional() {
+    String condition = RaftMutant.class.getName() + "." + name() + ".isActive()";
+    return original.endsWith(";")
+        ? "if (" + condition + ") {" + replacement + "} else {" + original + "}"
+        : "(" + condition + " ? " + replacement + " : " + original + ")";
   }
 }

@@ -7,12 +7,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.stele.testsupport.Seeds;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
-import javax.tools.StandardJavaFileManager;
-import javax.tools.ToolProvider;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,12 +20,13 @@ import org.junit.jupiter.params.provider.EnumSource;
  *
  * <p>The production code replicates ({@link PipelinedLogAppender}, {@link AppendPipeline}, {@link
  * SnapshotNotifier}), handles requests ({@link InboundConnections}), votes ({@link VoteRule}),
- * commits ({@link DirectCommit}) and confirms reads. {@link SimLoader} links it against models of
- * Ratis, the network and the disk.
+ * commits ({@link DirectCommit}) and admits reads at every node. {@link SimLoader} links it against
+ * models of Ratis, the network and the disk.
  *
  * <p>Each step is atomic, except that a vote can interrupt an append, so other races between
- * threads are not found. {@code HistoryGuard}, {@code VoteSync} and the snapshot download are
- * modeled. Ratis's staging of new members, and the fast detection of a failed leader, are left out.
+ * threads are not found. {@code HistoryGuard}, the snapshot download and the candidate's part of
+ * {@link RaftTransport} are modeled. Ratis's staging of new members, its delay before a truncation
+ * reaches the disk, and the fast detection of a failed leader are left out.
  */
 final class RaftSimulationTest {
   private static final int SEEDS =
@@ -37,19 +34,12 @@ final class RaftSimulationTest {
   private static final int MUTANT_SEEDS = 3_000;
   private static final SimLoader UNMUTATED = new SimLoader(null);
 
-  /** Shared, so that the class path is indexed only once. */
-  private static StandardJavaFileManager files;
+  private static SimLoader mutated;
 
   @BeforeAll
-  static void openClassPath() {
-    files =
-        ToolProvider.getSystemJavaCompiler()
-            .getStandardFileManager(null, null, StandardCharsets.UTF_8);
-  }
-
-  @AfterAll
-  static void closeClassPath() throws IOException {
-    files.close();
+  static void compileMutants(@TempDir Path classes) throws IOException {
+    RaftMutant.compileTo(classes);
+    mutated = new SimLoader(classes);
   }
 
   @Test
@@ -65,17 +55,22 @@ final class RaftSimulationTest {
 
   @ParameterizedTest
   @EnumSource
-  void mutantIsCaughtAndItsSeedRepeatsTheTrace(RaftMutant mutant, @TempDir Path classes)
-      throws Exception {
-    mutant.compileTo(classes, files);
-    SimLoader simulation = new SimLoader(classes);
-
-    Throwable caught = catchThrowable(() -> simulation.run(1, MUTANT_SEEDS));
-
-    assertThat(caught).as("%s", mutant).hasMessageStartingWith(mutant.violated + ":");
-    long seed = Long.parseLong(caught.getMessage().replaceAll("(?s).*raft.seed=(\\d+).*", "$1"));
-    System.out.println(mutant + ": caught by seed " + seed);
-    assertThatThrownBy(() -> simulation.run(seed, 1)).hasMessage(caught.getMessage());
-    assertThat(UNMUTATED.run(seed, 1)).as("the same seed without the mutant").isNotEmpty();
+  void mutantIsCaughtAndItsSeedRepeatsTheTrace(RaftMutant mutant) throws Exception {
+    RaftMutant.activate(mutant);
+    for (int i = 0; i < MUTANT_SEEDS; i++) {
+      int seed = mutant.firstSeed + i;
+      Throwable caught = catchThrowable(() -> mutated.run(seed, 1));
+      // With some seeds, a mutant violates another property first.
+      if (caught != null && caught.getMessage().startsWith(mutant.violated + ":")) {
+        System.out.println(mutant + ": caught by seed " + seed);
+        assertThatThrownBy(() -> mutated.run(seed, 1))
+            .hasMessage(caught.getMessage())
+            .hasMessageContaining("-Draft.seed=" + seed + " ");
+        RaftMutant.activate(null);
+        assertThat(mutated.run(seed, 1)).as("the same seed without the mutant").isNotEmpty();
+        return;
+      }
+    }
+    throw new AssertionError("no seed shows that " + mutant + " violates " + mutant.violated);
   }
 }

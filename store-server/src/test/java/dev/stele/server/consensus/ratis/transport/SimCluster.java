@@ -13,12 +13,15 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.impl.ServerImplUtils;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /** One seed of {@link RaftSimulationTest}: clients and random faults, and then recovery. */
@@ -40,6 +43,7 @@ final class SimCluster implements Runnable {
   private final Map<String, Integer> reached;
   private final Set<Link> cut = new HashSet<>();
   private final Map<Link, SimNode> misrouted = new HashMap<>();
+  private final Map<TermIndex, RaftConfiguration> configurations = new HashMap<>();
   private final int messageFaultPercent;
   private final int crashPercent;
   private final int membershipPercent;
@@ -75,7 +79,7 @@ final class SimCluster implements Runnable {
       runUntil("an idle cluster to converge", () -> anyLeader(node -> node.leading.isSettled()));
       long before = invariants.commitIndex();
       probe();
-      runUntil("a write and a read", () -> anyLeader(node -> node.reader.confirmedIndex > before));
+      runUntil("a write and a read", () -> anyLeader(node -> node.reader.lastReadIndex > before));
     } catch (Throwable e) {
       throw new AssertionError(report(e), e);
     }
@@ -88,9 +92,16 @@ final class SimCluster implements Runnable {
         IntStream.range(0, size)
             .mapToObj(i -> SimLeader.peer(RaftPeerId.valueOf("n" + i), RaftPeerRole.FOLLOWER))
             .toList();
+    int voters = size == 5 && membershipPercent > 20 ? 3 : size;
+    List<RaftPeer> learners =
+        peers.stream()
+            .skip(voters)
+            .map(peer -> SimLeader.peer(peer.getId(), RaftPeerRole.LISTENER))
+            .toList();
     // No entry has this configuration. The factory rejects -1.
     RaftConfiguration initial =
-        ServerImplUtils.newRaftConfiguration(peers, List.of(), -2, List.of(), List.of());
+        ServerImplUtils.newRaftConfiguration(
+            peers.subList(0, voters), learners, -2, List.of(), List.of());
     for (RaftPeer peer : peers) {
       nodes.add(
           SimLoader.create(
@@ -145,11 +156,11 @@ final class SimCluster implements Runnable {
       if (node.up && fault(compactionPercent)) {
         node.log.purgeUpTo(node.log.getLastCommittedIndex() - time.random.nextInt(4));
       }
+      if (node.up && time.chance(node.isLeader() ? 35 : 3)) {
+        node.reader.read();
+      }
       if (!node.isLeader()) {
         continue;
-      }
-      if (time.chance(40)) {
-        node.reader.read();
       }
       if (fault(membershipPercent)) {
         node.leading.changeMembership(anyNode().getId());
@@ -163,7 +174,7 @@ final class SimCluster implements Runnable {
   private void injectFault() {
     SimNode leader = nodes.stream().filter(SimNode::isLeader).findFirst().orElseGet(this::anyNode);
     SimNode node = time.chance(40) ? leader : anyNode();
-    switch (time.random.nextInt(10)) {
+    switch (time.random.nextInt(12)) {
       case 0 -> {
         if (node.up) {
           node.crash(time.random.nextInt(1_000));
@@ -180,8 +191,34 @@ final class SimCluster implements Runnable {
       }
       case 5 -> List.of(anyNode(), anyNode()).forEach(one -> SimElection.start(one, false));
       case 6 -> misroute(leader);
+      case 7 -> purgeUnacknowledged(leader, anyNode());
+      case 8 -> {
+        // The majority elects a successor before the leader's own timeout.
+        partition(List.of(leader, nodes.size() > 3 ? anyNode() : leader));
+        SimElection.start(anyNode(), false);
+      }
       default -> heal();
     }
+  }
+
+  /** The leader then sends a snapshot notification to a follower that needs no snapshot. */
+  private void purgeUnacknowledged(SimNode leader, SimNode follower) {
+    if (leader == follower) {
+      return;
+    }
+    cutOneWay(follower, leader);
+    leader.after(
+        250,
+        () -> {
+          if (faulty) {
+            leader.log.purgeUpTo(follower.log.getLastCommittedIndex() - 1);
+            leader.transport.connection(follower.getId()).drop("reset");
+            if (leader.isLeader()) {
+              leader.leading.write();
+            }
+            heal();
+          }
+        });
   }
 
   private void cutOneWay(SimNode from, SimNode to) {
@@ -225,7 +262,7 @@ final class SimCluster implements Runnable {
         };
     for (SimNode to : nodes) {
       SimNode other = SimLoader.create(SimNode.class, this, to.getId(), to.getRaftConf(), check);
-      other.term = from.term;
+      other.followAndSave(from.term);
       other.log.fillWithOtherHistory((int) from.log.getLastCommittedIndex());
       other.listen();
       misrouted.put(new Link(from, to), other);
@@ -236,6 +273,8 @@ final class SimCluster implements Runnable {
     time.trace("the network heals");
     cut.clear();
     misrouted.clear();
+    // Before a deposed leader learns of the new term.
+    nodes.stream().filter(SimNode::isLeader).forEach(leader -> leader.reader.read());
   }
 
   void elected(SimNode leader) {
@@ -249,6 +288,17 @@ final class SimCluster implements Runnable {
     }
     if (fault(leader.log.entries.isEmpty() ? 40 : 15)) {
       partition(List.of(leader));
+    }
+  }
+
+  /** Asks for the vote of a node that may have only its snapshot. */
+  void installed(SimNode node) {
+    time.trace(node + " installs snapshot " + node.log.getSnapshotIndex());
+    time.reached.add(Situation.SNAPSHOT_INSTALLED);
+    for (SimNode other : nodes) {
+      if (other.log.getNextIndex() < node.log.getNextIndex() && fault(50)) {
+        SimElection.start(other, false);
+      }
     }
   }
 
@@ -314,6 +364,11 @@ final class SimCluster implements Runnable {
 
   private boolean fault(int percent) {
     return faulty && time.chance(percent);
+  }
+
+  RaftConfiguration configuration(LogEntryProto entry) {
+    return configurations.computeIfAbsent(
+        TermIndex.valueOf(entry), any -> LogProtoUtils.toRaftConfiguration(entry));
   }
 
   SimNode node(RaftPeerId id) {

@@ -61,6 +61,9 @@ final class SimConnection {
   }
 
   void drop(String why) {
+    if (inbound == null) {
+      return;
+    }
     inbound = null;
     List<Pending<?>> lost = List.copyOf(pending.values());
     pending.clear();
@@ -191,6 +194,17 @@ final class SimConnection {
 
     void arrive(Runnable step) {
       step.run();
+    }
+
+    void wantCommits(long nowNanos) {
+      cluster.transmit(
+          node,
+          from,
+          () -> {
+            if (watcher != null && from.transport == caller) {
+              watcher.commitsWanted();
+            }
+          });
     }
 
     void answer(long call, MessageLite response) {

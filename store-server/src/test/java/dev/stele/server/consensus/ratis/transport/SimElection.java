@@ -15,11 +15,13 @@ import org.apache.ratis.server.protocol.TermIndex;
 final class SimElection {
   private final SimNode node;
   private final boolean preVote;
+  private final long term;
   private final Set<RaftPeerId> granted = new HashSet<>();
 
   private SimElection(SimNode node, boolean preVote) {
     this.node = node;
     this.preVote = preVote;
+    this.term = node.term;
   }
 
   static void start(SimNode node, boolean preVote) {
@@ -33,7 +35,7 @@ final class SimElection {
       node.saveVote();
       node.time.trace(node + " campaigns in term " + node.term);
     }
-    node.syncBeforeSend(node.term);
+    node.transport.settings.votes().syncBeforeSend(node.term);
     node.election = new SimElection(node, preVote);
     for (SimNode peer : node.cluster.nodes) {
       if (peer != node && node.getRaftConf().getPeer(peer.getId()) != null) {
@@ -59,6 +61,9 @@ final class SimElection {
   }
 
   private void count(RaftPeerId peer, RequestVoteReplyProto reply) {
+    if (!preVote && reply.getServerReply().getSuccess()) {
+      node.cluster.invariants.voteReceived(node.cluster.node(peer), node, term);
+    }
     if (node.election != this) {
       return;
     }

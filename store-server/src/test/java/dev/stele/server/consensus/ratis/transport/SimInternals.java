@@ -3,9 +3,11 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.RatisInternals.EntryLocation;
 import java.util.Optional;
+import java.util.function.Function;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer.Division;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +57,11 @@ final class SimInternals {
     return node.leading != null
         ? node.leading.checkQuorum()
         : node.time.millis() - node.heardMillis < SimNode.TIMEOUT_MILLIS;
+  }
+
+  void updateConfiguration(
+      Division division, Function<RaftConfiguration, Optional<RaftConfiguration>> update) {
+    update.apply(division.getRaftConf()).ifPresent(((SimNode) division).log::restore);
   }
 
   /** A simulated learner is a follower that does not campaign. */

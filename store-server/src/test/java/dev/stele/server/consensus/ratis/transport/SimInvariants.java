@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
 
 /** Raft's safety properties. Each is checked in every step that can affect it. */
 final class SimInvariants {
@@ -19,7 +21,8 @@ final class SimInvariants {
 
   private record Position(long term, long index) {}
 
-  private record Written(LogEntryProto entry, long previousTerm, Set<SimNode> holders) {}
+  private record Written(
+      LogEntryProto entry, long previousTerm, Set<SimNode> holders, Set<SimNode> disks) {}
 
   private record Commit(LogEntryProto entry, long term, List<SimNode> voters) {}
 
@@ -46,19 +49,45 @@ final class SimInvariants {
     Written first =
         written.computeIfAbsent(
             new Position(entry.getTerm(), entry.getIndex()),
-            any -> new Written(entry, previousTerm, new HashSet<>()));
+            any -> new Written(entry, previousTerm, new HashSet<>(), new HashSet<>()));
     first.holders().add(node);
     if (first.previousTerm() != previousTerm || !first.entry().equals(entry)) {
       violated("log matching: " + node + " differs at or before entry " + entry.getIndex());
     }
   }
 
-  void matched(SimNode follower, LogEntryProto entry) {
-    if (!written
-        .get(new Position(entry.getTerm(), entry.getIndex()))
-        .holders()
-        .contains(follower)) {
-      violated("match index: " + follower + " never had entry " + entry.getIndex());
+  void synced(SimNode node, LogEntryProto entry) {
+    written(entry).disks().add(node);
+  }
+
+  private Written written(LogEntryProto entry) {
+    return written.get(new Position(entry.getTerm(), entry.getIndex()));
+  }
+
+  void matched(SimNode leader, SimNode follower, LogEntryProto entry) {
+    // Ratis can report a commit index beyond its sync, but none beyond the leader's.
+    boolean committed = entry.getIndex() <= leader.log.getLastCommittedIndex();
+    if (!(committed ? written(entry).holders() : written(entry).disks()).contains(follower)) {
+      violated("match index: " + follower + " never synced entry " + entry.getIndex());
+    } else if (follower.synced.getTerm() < leader.term) {
+      violated("durable term: " + follower + " can forget term " + leader.term);
+    }
+  }
+
+  void voteGranted(SimNode voter, TermIndex candidateLast) {
+    int index = (int) voter.log.getLastCommittedIndex();
+    if (index >= 0
+        && TermIndex.valueOf(voter.log.entries.get(index)).compareTo(candidateLast) > 0) {
+      violated("leader completeness: " + voter + " voted for a log without entry " + index);
+    }
+  }
+
+  /** Few seeds have the crash and the second candidate that turn this into two leaders. */
+  void voteReceived(SimNode voter, SimNode candidate, long term) {
+    if (voter.synced.getTerm() < term
+        || voter.synced.equals(RaftStorageMetadata.valueOf(term, null))) {
+      violated(
+          "durable vote: " + voter + " can forget its vote for " + candidate + " in term " + term);
     }
   }
 
@@ -83,6 +112,11 @@ final class SimInvariants {
 
   /** Log matching extends these checks from the last committed entry to all of them. */
   void afterStep() {
+    for (SimNode node : nodes) {
+      if (!node.log.usesLatestConfiguration()) {
+        violated("configuration: " + node + " does not use the latest one in its log");
+      }
+    }
     if (commits.isEmpty()) {
       return;
     }

@@ -25,6 +25,9 @@ abstract class SimLeader implements LeaderState {
   private final SimLog log;
   private final long firstIndex;
 
+  /** Whether a request to change the membership awaits its response. */
+  private boolean changing;
+
   SimLeader(SimNode node) {
     this.node = node;
     this.log = node.log;
@@ -85,7 +88,7 @@ abstract class SimLeader implements LeaderState {
   void changeMembership(RaftPeerId id) {
     RaftConfiguration nodes = log.configuration();
     if (id.equals(node.getId())
-        || !nodes.getPreviousPeers().isEmpty()
+        || changing
         || nodes.getLogEntryIndex() > log.getLastCommittedIndex()) {
       return;
     }
@@ -98,6 +101,7 @@ abstract class SimLeader implements LeaderState {
     if (joint.getPeersCount() > 1) {
       node.time.trace(
           node + " changes the membership of " + id + " in entry " + log.getNextIndex());
+      changing = true;
       configure(joint);
     }
   }
@@ -168,7 +172,7 @@ abstract class SimLeader implements LeaderState {
       return;
     }
     if (nodes.getPreviousPeers().isEmpty()) {
-      appenders.keySet().removeIf(id -> !isMember(id));
+      changing = false;
       return;
     }
     int added = nodes.getCurrentPeers().size() - nodes.getPreviousPeers().size();
@@ -176,6 +180,7 @@ abstract class SimLeader implements LeaderState {
       node.time.reached.add(added > 0 ? Situation.VOTER_ADDED : Situation.VOTER_REMOVED);
     }
     configure(without(null));
+    appenders.keySet().removeIf(id -> !isMember(id));
   }
 
   private boolean isReplicated(long index) {
@@ -191,7 +196,7 @@ abstract class SimLeader implements LeaderState {
         return false;
       }
     }
-    return log.configuration().getPreviousPeers().isEmpty();
+    return !changing;
   }
 
   @Override
@@ -214,6 +219,11 @@ abstract class SimLeader implements LeaderState {
   @Override
   public void onFollowerSuccessAppendEntries(FollowerInfo follower) {
     commitLater();
+  }
+
+  @Override
+  public void onFollowerCommitIndex(FollowerInfo follower, long index) {
+    follower.updateCommitIndex(index);
   }
 
   @Override

@@ -75,7 +75,8 @@ final class SimLoader extends ClassLoader {
 
   @Override
   protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
-    if (!name.startsWith("dev.stele.server.consensus.")) {
+    if (!name.startsWith("dev.stele.server.consensus.")
+        || name.equals(RaftMutant.class.getName())) {
       return super.loadClass(name, resolve);
     }
     Class<?> loaded = findLoadedClass(name);

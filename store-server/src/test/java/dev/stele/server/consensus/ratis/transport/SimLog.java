@@ -10,7 +10,6 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
@@ -24,6 +23,10 @@ abstract class SimLog implements RaftLog {
   private final SimScheduler time;
   private final Deque<RaftConfiguration> configurations = new ArrayDeque<>();
   private final List<CompletableFuture<Void>> awaitingSync = new ArrayList<>();
+
+  /** Those of the log's configurations that Ratis has not forgotten. */
+  private final Deque<RaftConfiguration> known = new ArrayDeque<>();
+
   private long start;
   private long flushed = -1;
   private long committed = -1;
@@ -32,10 +35,36 @@ abstract class SimLog implements RaftLog {
     this.node = node;
     this.time = node.time;
     configurations.add(initial);
+    known.add(initial);
   }
 
   RaftConfiguration configuration() {
-    return configurations.getLast();
+    return known.getLast();
+  }
+
+  boolean usesLatestConfiguration() {
+    return configuration().getLogEntryIndex() == configurations.getLast().getLogEntryIndex();
+  }
+
+  void restore(RaftConfiguration forgotten) {
+    time.reached.add(Situation.CONFIGURATION_RESTORED);
+    known.add(forgotten);
+  }
+
+  /** Ratis does this before it writes, even if the entries are repeated or will truncate. */
+  private void registerConfigurations(List<LogEntryProto> received) {
+    forgetConfigurationsFrom(received.get(0).getIndex());
+    for (LogEntryProto entry : received) {
+      if (entry.hasConfigurationEntry()) {
+        known.add(node.cluster.configuration(entry));
+      }
+    }
+  }
+
+  private void forgetConfigurationsFrom(long index) {
+    while (known.getLast().getLogEntryIndex() >= index) {
+      known.removeLast();
+    }
   }
 
   boolean has(LogEntryProto entry) {
@@ -53,6 +82,9 @@ abstract class SimLog implements RaftLog {
 
   /** Completes after the sync, but at once if no entry is new, even if they are not synced. */
   CompletableFuture<Void> write(List<LogEntryProto> received) {
+    if (!received.isEmpty()) {
+      registerConfigurations(received);
+    }
     if (!merge(received)) {
       return CompletableFuture.completedFuture(null);
     }
@@ -79,7 +111,7 @@ abstract class SimLog implements RaftLog {
           node, entry, index == 0 ? 0 : entries.get(index - 1).getTerm());
       entries.add(entry);
       if (entry.hasConfigurationEntry()) {
-        configurations.add(LogProtoUtils.toRaftConfiguration(entry));
+        configurations.add(node.cluster.configuration(entry));
       }
       changed = true;
     }
@@ -90,14 +122,21 @@ abstract class SimLog implements RaftLog {
     time.trace(node + " drops its entries from " + index);
     entries.subList(index, entries.size()).clear();
     configurations.removeIf(nodes -> nodes.getLogEntryIndex() >= index);
+    forgetConfigurationsFrom(index);
     flushed = Math.min(flushed, index - 1L);
+  }
+
+  private void flushTo(long index) {
+    while (flushed < index) {
+      node.cluster.invariants.synced(node, entries.get((int) ++flushed));
+    }
   }
 
   private void sync() {
     if (node.cluster.crashesNow(node)) {
       return;
     }
-    flushed = entries.size() - 1L;
+    flushTo(entries.size() - 1L);
     if (node.cluster.crashesNow(node)) {
       time.reached.add(Situation.CRASH_BETWEEN_SYNC_AND_ACKNOWLEDGEMENT);
       return;
@@ -114,7 +153,7 @@ abstract class SimLog implements RaftLog {
       time.reached.add(Situation.CRASH_LOSES_ENTRIES);
       dropFrom(kept);
     }
-    flushed = kept - 1L;
+    flushTo(kept - 1L);
     committed = getSnapshotIndex();
     awaitingSync.clear();
   }
@@ -137,7 +176,9 @@ abstract class SimLog implements RaftLog {
     boolean unusedChanged = merge(state);
     start = state.size();
     committed = start - 1;
-    flushed = Math.max(flushed, committed);
+    flushTo(committed);
+    known.clear();
+    known.addAll(configurations);
     takeSnapshot();
   }
 

@@ -23,6 +23,7 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.statemachine.StateMachine;
 import org.apache.ratis.util.LifeCycle;
 import org.apache.ratis.util.ProtoUtils;
@@ -30,10 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Models Ratis's {@code RaftServerImpl}: the term, the vote, and how a follower appends. */
 abstract class SimNode
-    implements RaftServer.Division,
-        DivisionInfo,
-        RaftServerAsynchronousProtocol,
-        TransportSettings.VoteGuard {
+    implements RaftServer.Division, DivisionInfo, RaftServerAsynchronousProtocol {
   static final RaftGroupId GROUP = RaftGroupId.valueOf(new UUID(1, 1));
   static final int TIMEOUT_MILLIS = 300;
 
@@ -55,11 +53,9 @@ abstract class SimNode
   private int crashes;
 
   /** Ratis renames the vote file, but does not sync its directory. */
-  private Vote saved = new Vote(0, null);
+  RaftStorageMetadata saved = RaftStorageMetadata.getDefault();
 
-  private Vote synced = saved;
-
-  private record Vote(long term, @Nullable RaftPeerId candidate) {}
+  RaftStorageMetadata synced = saved;
 
   SimNode(
       SimCluster cluster,
@@ -124,8 +120,8 @@ abstract class SimNode
       time.reached.add(Situation.CRASH_LOSES_TERM_OR_VOTE);
     }
     saved = synced;
-    term = synced.term();
-    votedFor = synced.candidate();
+    term = synced.getTerm();
+    votedFor = synced.getVotedFor().toString().isEmpty() ? null : synced.getVotedFor();
     log.crash();
     time.after(downMillis, this::start);
   }
@@ -154,17 +150,7 @@ abstract class SimNode
   }
 
   void saveVote() {
-    saved = new Vote(term, votedFor);
-  }
-
-  @Override
-  public void syncBeforeSend(long sentTerm) {
-    synced = saved;
-  }
-
-  @Override
-  public boolean isDurable(long sentTerm) {
-    return synced.term() >= sentTerm;
+    saved = RaftStorageMetadata.valueOf(term, votedFor);
   }
 
   /** Whether the nodes are a majority of the voters, and of the previous ones during a change. */
@@ -194,8 +180,9 @@ abstract class SimNode
       AppendEntriesRequestProto request) throws IOException {
     List<LogEntryProto> entries = request.getEntriesList();
     long first = entries.isEmpty() ? -1 : entries.get(0).getIndex();
-    if (first > 0 && !request.hasPreviousLog() && first != log.getSnapshotIndex() + 1) {
-      throw new IOException("no previous entry");
+    long expected = request.hasPreviousLog() ? request.getPreviousLog().getIndex() + 1 : 0;
+    if (first >= 0 && first != expected && first != log.getSnapshotIndex() + 1) {
+      throw cluster.noResponse;
     }
     AppendEntriesReplyProto.Builder reply =
         AppendEntriesReplyProto.newBuilder()

@@ -44,8 +44,15 @@ abstract class SimProgress implements FollowerInfo {
       return false;
     }
     match = index;
-    leader.cluster.invariants.matched(follower, leader.log.entries.get((int) index));
+    leader.cluster.invariants.matched(leader, follower, leader.log.entries.get((int) index));
     return true;
+  }
+
+  @Override
+  public void setSnapshotIndex(long index) {
+    updateMatchIndex(index);
+    match = index;
+    next = index + 1;
   }
 
   @Override

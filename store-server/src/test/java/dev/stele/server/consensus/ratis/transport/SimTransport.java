@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ratis.InstallRequest;
+import dev.stele.server.consensus.ratis.SimParts;
 import dev.stele.server.consensus.ratis.SnapshotInstallHandler;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
@@ -20,15 +21,16 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
-import java.util.function.ToLongFunction;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
 
 /** Replaces {@link RaftTransport} and its threads, from one start of a node until its crash. */
@@ -46,9 +48,7 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
   SimTransport(SimNode node) {
     this.node = node;
     loop = SimLoader.create(Loop.class, node);
-    Supplier<RaftServer.Division> division = () -> node;
-    ToLongFunction<InstallRequest> download = this::download;
-    installs = SimLoader.create(SnapshotInstallHandler.class, division, null, download);
+    installs = SimParts.installs(node, this::download);
     Duration timeout = Duration.ofMillis(SimNode.TIMEOUT_MILLIS);
     settings =
         new TransportSettings(
@@ -58,7 +58,7 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
             SimNode.GROUP.getUuid().toString(),
             "",
             Network.REAL,
-            node,
+            SimParts.votes(() -> node.saved, () -> node.synced = node.saved),
             (term, index, atNanos) -> {},
             node.history,
             this,
@@ -69,10 +69,18 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
     handler =
         new RaftRequestHandler(
             settings,
-            SimLoader.returning(RaftServer.class, division),
-            request -> VoteRule.vote(node, request),
+            SimLoader.returning(RaftServer.class, () -> node),
+            this::vote,
             SimNode.GROUP,
             (TransportThreads) (Object) this);
+  }
+
+  private RequestVoteReplyProto vote(RequestVoteRequestProto request) throws IOException {
+    RequestVoteReplyProto reply = VoteRule.vote(node, request);
+    if (reply.getServerReply().getSuccess() && !request.getPreVote()) {
+      node.cluster.invariants.voteGranted(node, TermIndex.valueOf(request.getCandidateLastEntry()));
+    }
+    return reply;
   }
 
   abstract static class Loop implements EventLoop {
@@ -182,8 +190,7 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
               && node.log.getLastCommittedIndex() < request.index()) {
             node.crash(1);
             node.log.install(state);
-            node.time.trace(node + " installs snapshot " + node.log.getSnapshotIndex());
-            node.time.reached.add(Situation.SNAPSHOT_INSTALLED);
+            node.cluster.installed(node);
           }
         });
     return 0;

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis;
+
+import dev.stele.server.consensus.ratis.transport.TransportSettings.VoteGuard;
+import dev.stele.server.consensus.readindex.RaftView;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
+
+/** Gives the Raft simulation the production classes that are private to this package. */
+public final class SimParts {
+  private SimParts() {}
+
+  public static RaftView status(Division division) {
+    RaftStatus status = new RaftStatus(division, null, new HealthRule(), null);
+    status.started();
+    return status;
+  }
+
+  public static VoteGuard votes(Supplier<RaftStorageMetadata> saved, Runnable sync) {
+    VoteSync votes = new VoteSync(directory -> sync.run(), (what, cause) -> {});
+    votes.opened(saved::get, () -> {}, List.of(Path.of("raft")));
+    return votes.guard(() -> true);
+  }
+
+  public static SnapshotInstallHandler installs(
+      Division division, ToLongFunction<InstallRequest> download) {
+    return new SnapshotInstallHandler(() -> division, null, download);
+  }
+}
