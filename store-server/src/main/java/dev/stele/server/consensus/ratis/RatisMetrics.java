@@ -5,11 +5,13 @@ import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.util.Collection;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
@@ -20,6 +22,7 @@ import org.apache.ratis.metrics.MetricRegistryInfo;
 import org.apache.ratis.metrics.RatisMetricRegistry;
 import org.apache.ratis.metrics.Timekeeper;
 import org.apache.ratis.util.TimeDuration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Receives Ratis's internal metrics. Ratis loads this class as a service. Log sync latencies become
@@ -27,7 +30,8 @@ import org.apache.ratis.util.TimeDuration;
  * dropped. Ratis's own implementation samples about a hundred timers, has no histograms, and slows
  * down every entry.
  *
- * <p>Ratis uses one instance per JVM; nodes are distinguished by member and group.
+ * <p>Ratis uses one instance per JVM; nodes are distinguished by member and group. Two clusters
+ * with one name differ only in their threads.
  */
 public final class RatisMetrics extends MetricRegistries {
   /** The name used by {@code SegmentedRaftLogMetrics}. It times only the fsync of the log file. */
@@ -36,12 +40,13 @@ public final class RatisMetrics extends MetricRegistries {
   /** The suffix of the timers around each task of the log's thread. */
   private static final String TASK_TIME = "ExecutionTime";
 
-  private static final Map<String, Bound> MEMBERS = new ConcurrentHashMap<>();
+  private static final Deque<Bound> LATEST_FIRST = new ConcurrentLinkedDeque<>();
   private static final Timekeeper.Context NOTHING = () -> 0;
 
   private final Map<MetricRegistryInfo, RatisMetricRegistry> registries = new ConcurrentHashMap<>();
 
-  private record Bound(List<Timer> syncs, LogActivity activity) {}
+  private record Bound(
+      String member, ThreadGroup threads, List<Timer> syncs, LogActivity activity) {}
 
   /**
    * From now on, reports the work on {@code member}'s log to {@code meters} and {@code activity}.
@@ -53,12 +58,23 @@ public final class RatisMetrics extends MetricRegistries {
         Timer.builder("etcd.disk.wal.fsync.duration")
             .description("Latency of Raft log fsyncs")
             .register(meters);
-    MEMBERS.put(member, new Bound(List.of(timer, etcd), activity));
+    LATEST_FIRST.addFirst(
+        new Bound(member, Thread.currentThread().getThreadGroup(), List.of(timer, etcd), activity));
   }
 
-  /** Undoes {@link #bind}, unless another node with this name has been bound since. */
+  /** Undoes {@link #bind}. */
   static void unbind(String member, LogActivity activity) {
-    MEMBERS.computeIfPresent(member, (any, bound) -> bound.activity() == activity ? null : bound);
+    LATEST_FIRST.removeIf(bound -> bound.member().equals(member) && bound.activity() == activity);
+  }
+
+  /** The node with this name that the current thread belongs to, or else the latest one. */
+  private static @Nullable Bound find(String member) {
+    ThreadGroup current = Thread.currentThread().getThreadGroup();
+    List<Bound> named = LATEST_FIRST.stream().filter(it -> it.member().equals(member)).toList();
+    return named.stream()
+        .filter(it -> it.threads().parentOf(current))
+        .findFirst()
+        .orElse(named.isEmpty() ? null : named.get(0));
   }
 
   @Override
@@ -105,7 +121,7 @@ public final class RatisMetrics extends MetricRegistries {
   private record Registry(MetricRegistryInfo info) implements RatisMetricRegistry {
     @Override
     public Timekeeper timer(String name) {
-      Bound bound = MEMBERS.get(info.getPrefix());
+      Bound bound = find(info.getPrefix());
       if (bound != null && name.endsWith(TASK_TIME)) {
         return tasks(bound.activity());
       }
