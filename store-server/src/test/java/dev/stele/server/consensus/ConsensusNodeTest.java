@@ -344,6 +344,17 @@ final class ConsensusNodeTest {
   }
 
   @Test
+  void aSingleNodeDoesNotWaitForALongElectionTimeout() throws Exception {
+    try (TestCluster cluster =
+        new TestCluster.Plan(directory)
+            .nodes(1)
+            .settings(it -> it.withElectionTimeouts(Duration.ofSeconds(59), Duration.ofMinutes(1)))
+            .start()) {
+      assertThat(cluster.write(KEY, "blue").result()).isInstanceOf(Written.class);
+    }
+  }
+
+  @Test
   void theFirstWriteOfAClusterOfOneIsItsFirstRevision() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).nodes(1).start()) {
       Proposal.Decided first = cluster.write(KEY, "blue");

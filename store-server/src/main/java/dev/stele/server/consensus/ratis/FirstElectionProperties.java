@@ -6,6 +6,7 @@ import java.util.function.Supplier;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.util.MemoizedSupplier;
 import org.apache.ratis.util.TimeDuration;
 import org.jspecify.annotations.Nullable;
 
@@ -13,15 +14,26 @@ import org.jspecify.annotations.Nullable;
  * Gives the first election after a start the same timeouts as later ones. For that election, Ratis
  * reads its properties at every round instead of the division's timeouts. Without the backoff, a
  * candidate on slow disks would time out in every round, and keep the other nodes from campaigning.
+ *
+ * <p>A node that is alone in its cluster has no leader to wait for, so timeouts above the defaults
+ * do not delay its start.
  */
 final class FirstElectionProperties extends RaftProperties {
+  private static final TimeDuration ALONE_MIN = TimeDuration.valueOf(300, TimeUnit.MILLISECONDS);
+  private static final TimeDuration ALONE_MAX = ALONE_MIN.multiply(2);
+
   private final Supplier<@Nullable DivisionProperties> timeouts;
+  private final Supplier<Boolean> startedAlone;
 
   /** The timeouts are null until the server is built. */
   FirstElectionProperties(
-      RaftProperties configured, Supplier<@Nullable DivisionProperties> timeouts) {
+      RaftProperties configured,
+      Supplier<@Nullable DivisionProperties> timeouts,
+      Supplier<Boolean> isAlone) {
     super(configured);
     this.timeouts = timeouts;
+    // Ratis reads the minimum and then the maximum, and fails if the latter is smaller.
+    this.startedAlone = MemoizedSupplier.valueOf(isAlone);
   }
 
   @Override
@@ -29,11 +41,15 @@ final class FirstElectionProperties extends RaftProperties {
     // An explicit setting stays in effect.
     DivisionProperties current = getRaw(name) == null ? timeouts.get() : null;
     if (current != null && name.equals(RaftServerConfigKeys.Rpc.FIRST_ELECTION_TIMEOUT_MIN_KEY)) {
-      return current.minRpcTimeout();
+      return limited(current.minRpcTimeout(), ALONE_MIN);
     }
     if (current != null && name.equals(RaftServerConfigKeys.Rpc.FIRST_ELECTION_TIMEOUT_MAX_KEY)) {
-      return current.maxRpcTimeout();
+      return limited(current.maxRpcTimeout(), ALONE_MAX);
     }
     return super.getTimeDuration(name, fallback, unit);
+  }
+
+  private TimeDuration limited(TimeDuration usual, TimeDuration ifAlone) {
+    return startedAlone.get() ? TimeDuration.min(usual, ifAlone) : usual;
   }
 }

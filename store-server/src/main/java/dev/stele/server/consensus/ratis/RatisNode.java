@@ -194,7 +194,10 @@ public final class RatisNode {
       RaftDirectory.leaveOthers(settings.raftDirectory(), transport.group());
     }
     RaftProperties properties =
-        new FirstElectionProperties(RatisProperties.of(settings), () -> timeouts);
+        new FirstElectionProperties(
+            RatisProperties.of(settings),
+            () -> timeouts,
+            () -> division.getInfo().isFollower() && cluster.nodes().size() == 1);
     hooks.properties().accept(properties);
     Parameters parameters = new Parameters();
     TransportType.set(parameters, transport);
