@@ -73,6 +73,8 @@
     <tests.order>alphabetical</tests.order>
     <!-- .ci/run adds the files that have already passed. -->
     <errorprone.left-out>target/generated-</errorprone.left-out>
+    <!-- A regex for a module's packages that predate NullAway, without "dev.stele.". Never add one. -->
+    <nullaway.exempt>none</nullaway.exempt>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
       collector leaves no garbage behind here, since tests of leaks measure the heap.
@@ -179,6 +181,7 @@
     <protobuf-maven-plugin.version>3.10.3</protobuf-maven-plugin.version>
     <!-- 2.43 and later need Java 21. -->
     <errorprone.version>2.42.0</errorprone.version>
+    <nullaway.version>0.12.10</nullaway.version>
     <spotless-maven-plugin.version>3.11.0</spotless-maven-plugin.version>
     <!-- The newest that runs on 17. -->
     <google-java-format.version>1.28.0</google-java-format.version>
@@ -1043,6 +1046,15 @@
     <!-- Error Prone, which takes several times as long as the compiler. .mvn/jvm.config gives it access to javac. -->
     <profile>
       <id>analysis</id>
+      <properties>
+        <!--
+          Javadoc may begin with its subject: MissingSummary would force boilerplate. DefaultLocale is off by default:
+          numbers would be written in the digits of the machine's language.
+        -->
+        <errorprone.options>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</errorprone.options>
+        <!-- The exemption ends in a class name, so that it does not extend to new subpackages. -->
+        <nullaway.options>-XepOpt:NullAway:AnnotatedPackages=dev.stele -XepOpt:NullAway:UnannotatedSubPackages=dev.stele.proto,dev.stele.(${nullaway.exempt}).[A-Z]\w* -XepOpt:NullAway:AcknowledgeRestrictiveAnnotations=true</nullaway.options>
+      </properties>
       <build>
         <pluginManagement>
           <plugins>
@@ -1054,11 +1066,6 @@
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
-                  <!--
-                    Javadoc may begin with its subject: MissingSummary would force boilerplate. DefaultLocale is off by
-                    default: numbers would be written in the digits of the machine's language.
-                  -->
-                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</arg>
                 </compilerArgs>
                 <annotationProcessorPaths>
                   <path>
@@ -1066,8 +1073,31 @@
                     <artifactId>error_prone_core</artifactId>
                     <version>${errorprone.version}</version>
                   </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
                 </annotationProcessorPaths>
               </configuration>
+              <executions>
+                <execution>
+                  <id>default-compile</id>
+                  <configuration>
+                    <compilerArgs combine.children="append">
+                      <arg>-Xplugin:ErrorProne ${errorprone.options} -Xep:NullAway:ERROR ${nullaway.options}</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+                <execution>
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <compilerArgs combine.children="append">
+                      <arg>-Xplugin:ErrorProne ${errorprone.options} -Xep:NullAway:OFF</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
             </plugin>
           </plugins>
         </pluginManagement>

@@ -16,6 +16,9 @@
 
   <properties>
     <automatic.module.name>dev.stele.cli</automatic.module.name>
+    <nullaway.exempt>cli|cli.(auth|command|command.cert|command.claim|command.cluster|command.context|command.fact<!--
+      -->|command.hold|command.kind|command.lease|command.member|command.replica|command.snapshot|console|demo|dev<!--
+      -->|doctor|etcd|output|server)</nullaway.exempt>
   </properties>
 
   <dependencies>

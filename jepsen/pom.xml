@@ -15,6 +15,8 @@
 
   <properties>
     <automatic.module.name>dev.stele.jepsen</automatic.module.name>
+    <nullaway.exempt>jepsen|jepsen.(aging|check|faults|history|liveness|mutants|program|run|sandbox<!--
+      -->|workload)</nullaway.exempt>
     <!-- It ships as an archive, and is no library. -->
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>

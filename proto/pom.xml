@@ -81,6 +81,14 @@
           <compilerArgs combine.self="override"/>
           <annotationProcessorPaths combine.self="override"/>
         </configuration>
+        <executions>
+          <execution>
+            <id>default-compile</id>
+            <configuration>
+              <compilerArgs combine.self="override"/>
+            </configuration>
+          </execution>
+        </executions>
         <dependencies>
           <dependency>
             <groupId>org.codehaus.plexus</groupId>

@@ -16,6 +16,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.snapshot</automatic.module.name>
+    <nullaway.exempt>snapshot|snapshot.internal|snapshot.place|snapshot.place.s3</nullaway.exempt>
   </properties>
 
   <dependencies>

@@ -16,6 +16,10 @@
 
   <properties>
     <automatic.module.name>dev.stele.client</automatic.module.name>
+    <nullaway.exempt>client|client.(auth|controller|error|informer|internal|internal.background|internal.call<!--
+      -->|internal.claim|internal.codec|internal.concurrent|internal.controller|internal.facts|internal.lease<!--
+      -->|internal.log|internal.registry|internal.replica|internal.rollout|internal.transport|internal.watch|kind<!--
+      -->|replica|rollout|snapshot)</nullaway.exempt>
     <!-- Without "lib" in it: Netty's native code takes its package to begin behind the last one. -->
     <inside>dev.stele.client.internal.inside</inside>
     <tests.forks>${tests.large-module-forks}</tests.forks>

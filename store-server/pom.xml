@@ -16,6 +16,12 @@
 
   <properties>
     <automatic.module.name>dev.stele.server</automatic.module.name>
+    <nullaway.exempt>server.(admission|api|api.console|api.etcd|api.etcd.election|api.etcd.member|api.etcd.snapshot<!--
+      -->|api.etcd.user|api.grpc|api.grpc.parse|api.json|boot|boot.config|common|consensus|consensus.apply<!--
+      -->|consensus.entry|consensus.propose|consensus.ratis|consensus.ratis.patch|consensus.ratis.transport<!--
+      -->|consensus.readindex|diagnostics|integrity|lease|maintenance|memory|net|peer|relay|request|restore|storage<!--
+      -->|storage.codec|storage.rocks|storage.scan|testing|testing.failover|testing.proxy|trace|transport<!--
+      -->|transport.call|transport.http|watch)</nullaway.exempt>
     <tests.forks>${tests.large-module-forks}</tests.forks>
   </properties>
 

@@ -16,6 +16,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.tls</automatic.module.name>
+    <nullaway.exempt>tls</nullaway.exempt>
   </properties>
 
   <!-- Every client loads this module, so it has no library at run time. -->

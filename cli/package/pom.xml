@@ -17,6 +17,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.packages</automatic.module.name>
+    <nullaway.exempt>cli</nullaway.exempt>
     <!-- Nobody depends on it. -->
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>

@@ -17,6 +17,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.examples</automatic.module.name>
+    <nullaway.exempt>examples</nullaway.exempt>
     <!-- Only for who reads them. -->
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>

@@ -21,6 +21,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.spring</automatic.module.name>
+    <nullaway.exempt>spring|spring.test</nullaway.exempt>
   </properties>
 
   <dependencies>

@@ -21,6 +21,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.core</automatic.module.name>
+    <nullaway.exempt>server.(core.auth|core.command|core.kind|core.model|core.view|lifecycle|port)</nullaway.exempt>
     <!-- The lifecycle's exploration gains from C2, but C2's default inlining would double its CPU time. -->
     <tests.inlining>-XX:InlineSmallCode=500 -XX:FreqInlineSize=100 -XX:MaxInlineLevel=6</tests.inlining>
     <tests.jvm>-XX:+UseSerialGC -Xms1g -Xmn512m ${tests.inlining} ${tests.common}</tests.jvm>

@@ -21,6 +21,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.embedded</automatic.module.name>
+    <nullaway.exempt>embedded.logging</nullaway.exempt>
     <inside>dev.stele.embedded.inside</inside>
   </properties>
 

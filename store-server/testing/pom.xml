@@ -21,6 +21,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.testing</automatic.module.name>
+    <nullaway.exempt>testing</nullaway.exempt>
   </properties>
 
   <dependencies>

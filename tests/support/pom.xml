@@ -17,6 +17,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.testsupport</automatic.module.name>
+    <nullaway.exempt>testsupport|testsupport.tiers</nullaway.exempt>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.javadoc.skip>true</maven.javadoc.skip>

@@ -53,6 +53,9 @@ final class CacheFile {
       }
     }
     Path directory = file.toAbsolutePath().getParent();
+    if (directory == null) {
+      throw new IOException(file + " is a directory, not a file");
+    }
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(directory);
     }

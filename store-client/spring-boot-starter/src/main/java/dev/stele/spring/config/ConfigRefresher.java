@@ -86,7 +86,7 @@ final class ConfigRefresher
                 key,
                 client
                     .replica(Selector.key(imported.key))
-                    .validator(view -> apply(key, view))
+                    .validator(view -> apply(key, current, view))
                     .start());
           }
         });
@@ -99,11 +99,10 @@ final class ConfigRefresher
     writeCache();
   }
 
-  private synchronized Verdict apply(String key, ReplicaView view) {
+  private synchronized Verdict apply(String key, CurrentDocument current, ReplicaView view) {
     if (!running) {
       return Verdict.refuse("the application is stopping");
     }
-    CurrentDocument current = documents.get(key);
     ImportedDocument before = current.version;
     try {
       ImportedDocument next =

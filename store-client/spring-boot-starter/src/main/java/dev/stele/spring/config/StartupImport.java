@@ -109,7 +109,7 @@ final class StartupImport
               unread.with(response.join().fact().map(Fact::body), Origin.STORE, environment), null);
         }
       } catch (CompletionException unreadable) {
-        failure = unreadable.getCause();
+        failure = unreadable.getCause() == null ? unreadable : unreadable.getCause();
         fatal = location.required;
       } catch (IllegalArgumentException invalid) {
         failure = invalid;
@@ -128,7 +128,7 @@ final class StartupImport
       } catch (IOException | IllegalArgumentException e) {
         noCache = e.toString();
       }
-      if (!fatal) {
+      if (failure == null || !fatal) {
         return new CurrentDocument(unread, failure);
       }
       throw new IllegalStateException(
