@@ -47,8 +47,9 @@
     <module>store-client/spring-boot-starter</module>
     <module>cli</module>
     <module>cli/package</module>
-    <module>tests</module>
     <module>bench</module>
+    <!-- After the small modules, so that they have finished when its tests take all cores. -->
+    <module>tests</module>
     <module>jepsen</module>
   </modules>
 
@@ -70,7 +71,9 @@
     <tests.forks>0.5C</tests.forks>
     <tests.large-module-forks>1C</tests.large-module-forks>
     <tests.process-forks>1C</tests.process-forks>
+    <!-- .ci/run starts the longest classes first: see .ci/test-times. -->
     <tests.order>alphabetical</tests.order>
+    <tests.method-order>org.junit.jupiter.api.MethodOrderer$MethodName</tests.method-order>
     <!-- .ci/run adds the files that have already passed. -->
     <errorprone.left-out>target/generated-</errorprone.left-out>
     <!-- A regex for a module's packages that predate NullAway, without "dev.stele.". Never add one. -->
@@ -605,6 +608,7 @@
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <!-- The same order on every machine: the default is that of the files on the disk. -->
             <runOrder>${tests.order}</runOrder>
+            <runOrderStatisticsFileChecksum>tests</runOrderStatisticsFileChecksum>
             <forkCount>${tests.forks}</forkCount>
             <argLine>${tests.jvm}</argLine>
             <trimStackTrace>true</trimStackTrace>
@@ -613,6 +617,8 @@
             <dependenciesToScan>dev.stele:stele-test-support</dependenciesToScan>
             <properties>
               <configurationParameters>
+                junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$ClassName
+                junit.jupiter.testmethod.order.default = ${tests.method-order}
                 jqwik.tries.default = ${tests.tries}
                 jqwik.reporting.onlyfailures = true
                 jqwik.failures.after.default = SAMPLE_FIRST
@@ -632,7 +638,14 @@
           <configuration>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <!-- The same order on every machine: the default is that of the files on the disk. -->
-            <runOrder>alphabetical</runOrder>
+            <runOrder>${tests.order}</runOrder>
+            <runOrderStatisticsFileChecksum>processes</runOrderStatisticsFileChecksum>
+            <properties>
+              <configurationParameters>
+                junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$ClassName
+                junit.jupiter.testmethod.order.default = org.junit.jupiter.api.MethodOrderer$MethodName
+              </configurationParameters>
+            </properties>
             <forkCount>${tests.process-forks}</forkCount>
             <argLine>${tests.jvm}</argLine>
             <trimStackTrace>true</trimStackTrace>

@@ -162,6 +162,54 @@
   </build>
 
   <profiles>
+    <!--
+      Only for the order of a parallel build. The process tests here need the cores to themselves, and use what these
+      modules build.
+    -->
+    <profile>
+      <id>ci</id>
+      <dependencies>
+        <dependency>
+          <groupId>dev.stele</groupId>
+          <artifactId>stele-package</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>dev.stele</groupId>
+          <artifactId>stele-bench</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>dev.stele</groupId>
+          <artifactId>stele-tests</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+    </profile>
     <profile>
       <id>archives</id>
       <build>

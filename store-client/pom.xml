@@ -22,7 +22,6 @@
       -->|replica|rollout|snapshot)</nullaway.exempt>
     <!-- Without "lib" in it: Netty's native code takes its package to begin behind the last one. -->
     <inside>dev.stele.client.internal.inside</inside>
-    <tests.forks>${tests.large-module-forks}</tests.forks>
     <shaded-jar.phase>package</shaded-jar.phase>
   </properties>
 

@@ -23,6 +23,7 @@
     <tests.forks>${tests.large-module-forks}</tests.forks>
     <!-- The recovery drill waits for minutes. It starts early, so that other classes run beside it. -->
     <tests.order>reversealphabetical</tests.order>
+    <tests.method-order>org.apache.maven.surefire.junitplatform.ReverseOrdering$ReverseMethodOrder</tests.method-order>
   </properties>
 
   <dependencies>

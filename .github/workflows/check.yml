@@ -16,7 +16,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # The long run exceeds the time limit of one job, so each of its parts gets its own.
+  # Each part of a run gets its own job. The scripts list the parts, so that none can be missing here.
   parts:
     runs-on: ubuntu-24.04
     outputs:
@@ -26,14 +26,16 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "names=$(.ci/record parts)" >>"$GITHUB_OUTPUT"
+        run: |
+          names=$(${{ github.event_name == 'schedule' && '.ci/record parts' || '.ci/run --parts' }})
+          echo "names=$names" >>"$GITHUB_OUTPUT"
 
   check:
     needs: parts
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(github.event_name == 'schedule' && needs.parts.outputs.names || '["short"]') }}
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -55,8 +57,9 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: /root/.m2/repository
-          key: maven-${{ hashFiles('**/pom.xml') }}
-          restore-keys: maven-
+          # The lint job ends first, and would save a cache without the libraries.
+          key: maven-${{ matrix.part == 'lint' && 'lint' || 'build' }}-${{ hashFiles('**/pom.xml') }}
+          restore-keys: maven-build-
       - name: Install JDK 25
         if: github.event_name == 'schedule'
         run: |
@@ -65,7 +68,12 @@ jobs:
       - name: Run the check
         run: |
           git config --global --add safe.directory "$PWD"
-          .ci/run ${{ github.event_name == 'schedule' && format('--long {0}', matrix.part) || '' }}
+          .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }} ${{ matrix.part }}
+      - uses: actions/upload-artifact@v4
+        if: startsWith(matrix.part, 'tests-')
+        with:
+          name: times-${{ matrix.part }}
+          path: target/test-times.tsv
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
