@@ -90,7 +90,6 @@
     <tests.common>-XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m ${jvm.pages} ${tests.common-pool}</tests.common>
     <!-- Tests make blocking calls with supplyAsync. On JDK 25 with two CPUs, these would share a single thread. -->
     <tests.common-pool>-Djava.util.concurrent.ForkJoinPool.common.parallelism=64</tests.common-pool>
-    <!-- .ci/run asks for large pages where the kernel has them; elsewhere the JVM would complain. -->
     <jvm.pages>-XX:-UseLargePages</jvm.pages>
     <!-- Each module names its own. -->
     <automatic.module.name>dev.stele.parent</automatic.module.name>
@@ -832,6 +831,18 @@
   </build>
 
   <profiles>
+    <!-- Huge pages save CPU time. Only Linux has the flag, and the JVM would warn if they are turned off. -->
+    <profile>
+      <id>huge-pages</id>
+      <activation>
+        <file>
+          <exists>/sys/kernel/mm/transparent_hugepage/enabled</exists>
+        </file>
+      </activation>
+      <properties>
+        <jvm.pages>-XX:+UseTransparentHugePages -Xlog:pagesize=off</jvm.pages>
+      </properties>
+    </profile>
     <!-- Adds the integration tier. -->
     <profile>
       <id>ci</id>
