@@ -48,11 +48,14 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** One port for callers with TLS and without. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class TlsPortTest {
   @TempDir private Path folder;
   private TestTls authority;

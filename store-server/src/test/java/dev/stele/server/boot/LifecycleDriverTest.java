@@ -38,8 +38,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class LifecycleDriverTest {
   private static final Duration SOON = Duration.ofSeconds(30);
 

@@ -34,9 +34,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Named watchers at three nodes, and the answers about what they have applied. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class AppliedTest {
   private static final int NODES = 3;
   private static final Duration LONG = Duration.ofSeconds(30);

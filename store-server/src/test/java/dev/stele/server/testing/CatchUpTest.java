@@ -31,9 +31,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A node was away for longer than the others keep their log. It copies a state and continues. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class CatchUpTest {
   private static final Duration SOON = Duration.ofSeconds(60);
 

@@ -39,9 +39,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Nodes whose rules have a bug are found and do no harm. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class DifferingNodesTest {
   /** The time that guarantee G10 names. */
   private static final Duration FOUND = Duration.ofSeconds(10);

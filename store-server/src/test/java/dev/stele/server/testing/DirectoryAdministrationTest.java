@@ -12,11 +12,14 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What operators and their jobs do to a data directory. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class DirectoryAdministrationTest {
   @TempDir Path scratch;
   private LocalCluster cluster;

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.ReadMode;
+import dev.stele.testsupport.AtOnce;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Map;
@@ -22,9 +23,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What a cluster preserves, and what it refuses, when nodes fail. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class LostNodesTest {
   private static final Duration SOON = Duration.ofSeconds(20);
 
@@ -70,7 +74,7 @@ final class LostNodesTest {
         writers.execute(() -> writeWhile(writing, id, acknowledged, enough));
       }
       assertThat(enough.await(60, TimeUnit.SECONDS)).isTrue();
-      IntStream.range(0, 3).parallel().forEach(cluster::kill);
+      AtOnce.forEach(3, cluster::kill);
     } finally {
       writing.set(false);
       writers.shutdown();

@@ -36,6 +36,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
@@ -43,10 +44,13 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.slf4j.LoggerFactory;
 
 /** An open cluster gets TLS node by node. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class SecuredClusterTest {
   private static final Duration MAX_WAIT = Duration.ofSeconds(60);
   private static final String OLD = "the-old-secret-of-this-test";
@@ -144,6 +148,7 @@ final class SecuredClusterTest {
     Path file = Files.writeString(folder.resolve("secrets"), OLD);
     Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.server.boot.CredentialRefresh");
     ListAppender<ILoggingEvent> lines = new ListAppender<>();
+    lines.list = new CopyOnWriteArrayList<>();
     lines.start();
     logger.setLevel(Level.INFO);
     logger.addAppender(lines);
@@ -156,7 +161,7 @@ final class SecuredClusterTest {
         Files.writeString(file, text);
         taken += 3;
         int all = taken;
-        putUntil(cluster, alice, node -> lines.list.size() >= all);
+        putUntil(cluster, alice, node -> count(lines, "new secrets are in use") >= all);
       }
       // Its connections begin anew, with the new secret.
       int leader = cluster.awaitLeader(MAX_WAIT);
@@ -220,6 +225,11 @@ final class SecuredClusterTest {
 
       await().atMost(MAX_WAIT).until(() -> writesAndReads(cluster, follower, alice));
     }
+  }
+
+  /** The log also has the lines of the tests that run at the same time. */
+  private static long count(ListAppender<ILoggingEvent> lines, String text) {
+    return lines.list.stream().filter(line -> line.getFormattedMessage().contains(text)).count();
   }
 
   /** A follower needs one connection to the leader for writes, and another for reads. */

@@ -21,9 +21,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Nodes at the addresses of a restored cluster that were not restored with it. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class StrangersTest {
   private static final long FLOOR = 1L << 40;
   private static final Duration A_WHILE = Duration.ofSeconds(4);

@@ -21,9 +21,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Nodes change their addresses, are copied, and return after their removal. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class MoveTest {
   private static final Duration TIMEOUT = LocalCluster.START_TIMEOUT;
 

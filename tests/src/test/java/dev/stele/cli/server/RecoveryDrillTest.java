@@ -25,6 +25,7 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotReader;
+import dev.stele.testsupport.AtOnce;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,10 +39,14 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.slf4j.LoggerFactory;
@@ -52,6 +57,7 @@ import org.slf4j.LoggerFactory;
  * {@code -Ddrill.seeds} their number.
  */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class RecoveryDrillTest {
   private static final int ACCIDENTS_PER_SEED = 3;
 
@@ -81,18 +87,27 @@ final class RecoveryDrillTest {
     return (Logger) LoggerFactory.getLogger("dev.stele.server.boot.CurrentState");
   }
 
+  @BeforeAll
+  static void logTransitions() {
+    lifecycleLog().setLevel(Level.INFO);
+  }
+
+  @AfterAll
+  static void resetLogLevel() {
+    lifecycleLog().setLevel(null);
+  }
+
+  /** Also records those of the seeds that run at the same time. */
   @BeforeEach
   void recordTransitions() {
     log.list = new CopyOnWriteArrayList<>();
     log.start();
-    lifecycleLog().setLevel(Level.INFO);
     lifecycleLog().addAppender(log);
   }
 
   @AfterEach
   void theModelAllowsEveryTransition() {
     lifecycleLog().detachAppender(log);
-    lifecycleLog().setLevel(null);
     assertThat(StateDiagram.logged(log.list.stream().map(ILoggingEvent::getFormattedMessage)))
         .isNotEmpty()
         .filteredOn(transition -> StateDiagram.entryFor(transition).isEmpty())
@@ -202,7 +217,7 @@ final class RecoveryDrillTest {
     for (int node : List.of(b, c)) {
       awaitUnready(node, "an older one lists it as a member");
     }
-    IntStream.range(0, 3).parallel().forEach(this::assertDoesNotServe);
+    AtOnce.forEach(3, this::assertDoesNotServe);
     assertThat(data(survivor).resolve("CORRUPT")).doesNotExist();
     crash();
     restore(recover(survivor, held), 0, 1, 2);
@@ -449,7 +464,7 @@ final class RecoveryDrillTest {
   }
 
   private void crash() {
-    IntStream.range(0, 3).parallel().forEach(cluster::kill);
+    AtOnce.forEach(3, cluster::kill);
   }
 
   private long term(int node) {

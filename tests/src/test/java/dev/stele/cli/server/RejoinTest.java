@@ -29,9 +29,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Nodes that lose or damage their data, and return under their own ids. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class RejoinTest {
   private static final Duration TIMEOUT = LocalCluster.START_TIMEOUT;
 

@@ -35,9 +35,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Relays whose cluster stops, moves on without them, or is replaced. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class RelayOutageTest {
   private static LocalCluster cluster(Map<String, String> settings) throws InterruptedException {
     LocalCluster cluster = LocalCluster.start(1, settings);

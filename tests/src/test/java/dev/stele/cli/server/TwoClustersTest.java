@@ -34,9 +34,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** An operator's mistake gives one node a place in two clusters. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class TwoClustersTest {
   private static final String KEY = "app/owner";
   private static final String CLAIMED = "leads another cluster that lists this node";

@@ -37,12 +37,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Tests the example controller at the critical moments. Member a owns the claim shards/1 at epoch
  * 1, b has two slots, and c has five.
  */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class FailoverControllerTest {
   private static final Duration TTL = Duration.ofHours(1);
   private static final String ELECTION = "controllers/failover";

@@ -21,11 +21,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The watchdog by itself, with real processes. */
 @EnabledOnOs(OS.LINUX)
 @Timeout(60)
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class WatchdogTest {
   private static final Duration LONG = Duration.ofSeconds(30);
   private static final Duration GRACE = Duration.ofMillis(500);

@@ -23,9 +23,12 @@ import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The command replaces every node of a cluster, while a client keeps working. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class NodesReplacedTest {
   @Test
   void aSilentNewNodeIsRefusedWithinTheDefaultTimeout() throws Exception {

@@ -42,9 +42,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Files for other programs, written from published snapshots while no store is there. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class ReplicaRunCommandTest {
   // Nobody listens on it.
   private static final String NOBODY = "127.0.0.1:1";

@@ -25,9 +25,12 @@ import java.util.OptionalLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A restored cluster is saved, lost, and restored again. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class RestoredAgainTest {
   private static final FactKey<DesiredState> WEB = Keys.desired("prod/web");
 
