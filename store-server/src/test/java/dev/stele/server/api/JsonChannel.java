@@ -108,8 +108,7 @@ final class JsonChannel extends Channel implements AutoCloseable {
   }
 
   /** Connections are kept, as a gRPC channel keeps its own, until the node closes them. */
-  private RawHttp.Response post(String path, Map<String, String> headers, String body)
-      throws IOException {
+  RawHttp.Response post(String path, Map<String, String> headers, String body) throws IOException {
     RawHttp kept = idle.poll();
     RawHttp http = kept == null ? RawHttp.connect(sockets, port) : kept;
     try {

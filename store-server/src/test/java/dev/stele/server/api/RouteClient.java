@@ -34,11 +34,13 @@ final class RouteClient implements AutoCloseable {
 
   private static final Pattern ETCD_REFUSAL =
       Pattern.compile("permission denied|user name is empty|invalid auth token|refuses anonymous");
+  private static final ObjectMapper MAPPER = new ObjectMapper();
   private static final String LOGIN = "etcdserverpb.Auth/Authenticate";
 
   private final ManagedChannel api;
   private final ManagedChannel etcd;
   private final JsonChannel json;
+  private final JsonChannel gateway;
   private final SocketFactory sockets;
   private final int etcdPort;
   private final boolean logsIn;
@@ -64,6 +66,7 @@ final class RouteClient implements AutoCloseable {
     } catch (Exception e) {
       throw new IllegalStateException(e);
     }
+    gateway = new JsonChannel(sockets, etcdPort);
     json = new JsonChannel(sockets, server.web().listen().orElseThrow().port());
   }
 
@@ -142,27 +145,39 @@ final class RouteClient implements AutoCloseable {
   }
 
   private Answer gateway(Row row, String request) {
-    try (RawHttp http = RawHttp.connect(sockets, etcdPort)) {
-      http.begin(
-          "/v3/" + row.gateway(), token.isEmpty() ? Map.of() : Map.of("Authorization", token));
-      http.sendChunk(
+    try {
+      String path = "/v3/" + row.gateway();
+      Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("Authorization", token);
+      String line =
           JsonFormat.printer().omittingInsignificantWhitespace().print(parse(row.method(), request))
-              + "\n");
-      if (row.method().getType().clientSendsOneMessage()) {
-        http.sendChunk("");
+              + "\n";
+      MethodDescriptor.MethodType type = row.method().getType();
+      if (type == MethodDescriptor.MethodType.UNARY) {
+        return answer(row, gateway.post(path, headers, line).body(), false);
       }
-      RawHttp.Response head = http.readHead();
-      boolean isStream = head.status() == 200 && !row.method().getType().serverSendsOneMessage();
-      JsonNode body = new ObjectMapper().readTree(isStream ? http.readLine() : http.readBody(head));
-      if (body.has("error")) {
-        return new Answer(null, ofEtcd(body.findValue("message").asText()));
+      try (RawHttp http = RawHttp.connect(sockets, etcdPort)) {
+        http.begin(path, headers);
+        http.sendChunk(line);
+        if (type.clientSendsOneMessage()) {
+          http.sendChunk("");
+        }
+        RawHttp.Response head = http.readHead();
+        boolean isStream = head.status() == 200 && !type.serverSendsOneMessage();
+        return answer(row, isStream ? http.readLine() : http.readBody(head), isStream);
       }
-      Message.Builder response = builder(row.method().getResponseMarshaller());
-      JsonFormat.parser().merge((isStream ? body.get("result") : body).toString(), response);
-      return new Answer(response.build(), "");
     } catch (IOException e) {
       return new Answer(null, e.toString());
     }
+  }
+
+  private static Answer answer(Row row, String text, boolean isStream) throws IOException {
+    JsonNode body = MAPPER.readTree(text);
+    if (body.has("error")) {
+      return new Answer(null, ofEtcd(body.findValue("message").asText()));
+    }
+    Message.Builder response = builder(row.method().getResponseMarshaller());
+    JsonFormat.parser().merge((isStream ? body.get("result") : body).toString(), response);
+    return new Answer(response.build(), "");
   }
 
   private static Message parse(MethodDescriptor<?, ?> method, String text) {
@@ -185,5 +200,6 @@ final class RouteClient implements AutoCloseable {
     api.shutdownNow();
     etcd.shutdownNow();
     json.close();
+    gateway.close();
   }
 }
