@@ -15,11 +15,10 @@ import org.jspecify.annotations.Nullable;
  * reads its properties at every round instead of the division's timeouts. Without the backoff, a
  * candidate on slow disks would time out in every round, and keep the other nodes from campaigning.
  *
- * <p>A node that is alone in its cluster has no leader to wait for, so timeouts above the defaults
- * do not delay its start.
+ * <p>A node that is alone in its cluster has no leader to wait for, so it campaigns at once.
  */
 final class FirstElectionProperties extends RaftProperties {
-  private static final TimeDuration ALONE_MIN = TimeDuration.valueOf(300, TimeUnit.MILLISECONDS);
+  private static final TimeDuration ALONE_MIN = TimeDuration.valueOf(25, TimeUnit.MILLISECONDS);
   private static final TimeDuration ALONE_MAX = ALONE_MIN.multiply(2);
 
   private final Supplier<@Nullable DivisionProperties> timeouts;
