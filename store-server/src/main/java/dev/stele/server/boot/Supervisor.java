@@ -22,8 +22,11 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
 
   private static final long POLL_NANOS = 100_000_000;
 
-  /** Freed at a fault, so that the node can stop even if the heap stays full. */
-  private static final int RESERVE_BYTES = 4 << 20;
+  /**
+   * Freed at a fault, so that the node can stop even if the heap stays full. It leaves space for
+   * the array's header, which would take another region of the heap.
+   */
+  private static final int RESERVE_BYTES = (4 << 20) - 64;
 
   private static final int PROBE_BYTES = 1 << 10;
   private static final int HEADROOM_BYTES = RESERVE_BYTES / 8;
