@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api;
 
+import dev.stele.proto.v1.CallBatch;
 import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.HelloRequest;
 import dev.stele.server.api.grpc.AppliedMetrics;
 import dev.stele.server.diagnostics.EtcdHealthPage;
 import dev.stele.server.peer.ClusterAlarms;
@@ -145,6 +147,15 @@ public final class ApiServer implements AutoCloseable {
     }
 
     return api;
+  }
+
+  /** Loads the messages of a client's first calls. */
+  public static void preload() {
+    Object unused =
+        List.of(
+            HelloRequest.getDescriptor(),
+            CallBatch.getDescriptor(),
+            FactsGrpc.getServiceDescriptor());
   }
 
   private CallChecks checks(

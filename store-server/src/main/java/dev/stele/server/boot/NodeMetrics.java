@@ -29,7 +29,8 @@ import java.util.stream.Stream;
  * The metrics of one node and of its JVM. Stele's own have the node's id as a tag. Histograms have
  * few, fixed buckets, so that those of several nodes can be added up.
  */
-record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
+record NodeMetrics(
+    PrometheusMeterRegistry registry, Runnable bindJvmMeters, JvmGcMetrics collections)
     implements AutoCloseable {
   private static final double MILLI = 1e6;
 
@@ -68,17 +69,38 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
   /** The last bucket is the maximum number of commands in an entry. */
   private static final double[] BATCH_BUCKETS = {1, 2, 4, 8, 16, 32, 64, 128, 256, 512};
 
+  /** Adds the values that the JVM keeps by itself at the first scrape. */
+  private static final class Registry extends PrometheusMeterRegistry {
+    private boolean hasJvmMeters;
+
+    private Registry() {
+      super(PrometheusConfig.DEFAULT);
+    }
+
+    synchronized void bindJvmMeters() {
+      if (!hasJvmMeters) {
+        new JvmMemoryMetrics().bindTo(this);
+        new JvmThreadMetrics().bindTo(this);
+        new ProcessorMetrics().bindTo(this);
+        new FileDescriptorMetrics().bindTo(this);
+        new UptimeMetrics().bindTo(this);
+        hasJvmMeters = true;
+      }
+    }
+
+    @Override
+    public String scrape() {
+      bindJvmMeters();
+      return super.scrape();
+    }
+  }
+
   static NodeMetrics open(String nodeId, boolean servesEtcd) {
-    PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    Registry registry = new Registry();
     registry.config().meterFilter(labels(nodeId, servesEtcd)).meterFilter(buckets());
-    new JvmMemoryMetrics().bindTo(registry);
-    new JvmThreadMetrics().bindTo(registry);
-    new ProcessorMetrics().bindTo(registry);
-    new FileDescriptorMetrics().bindTo(registry);
-    new UptimeMetrics().bindTo(registry);
     JvmGcMetrics collections = new JvmGcMetrics();
     collections.bindTo(registry);
-    return new NodeMetrics(registry, collections);
+    return new NodeMetrics(registry, registry::bindJvmMeters, collections);
   }
 
   /** Adds the metrics of the store. */

@@ -164,7 +164,8 @@ final class NodeStarter {
 
   private NodeComponents openAll() throws IOException {
     NodeTls tls = CredentialRefresh.open(config);
-    StorageComponents storage = openStorage();
+    StorageComponents storage =
+        StorageComponents.open(config, options, faults, directory, alarms, watchSettings, opened);
     RocksStateStore store = storage.store();
     NodeMetrics metrics = storage.metrics();
     StateGuard guard = new StateGuard(storage.alarms());
@@ -220,13 +221,6 @@ final class NodeStarter {
         credentials,
         dnsMonitor(consensus, context, metrics),
         admitClients);
-  }
-
-  private StorageComponents openStorage() throws IOException {
-    try (Preloader unused = Preloader.start()) {
-      return StorageComponents.open(
-          config, options, faults, directory, alarms, watchSettings, opened);
-    }
   }
 
   private static void accountMemory(
@@ -386,7 +380,11 @@ final class NodeStarter {
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)
       throws IOException {
     BuildVersion.bindTo(metrics.registry());
-    options.meters().ifPresent(extra -> extra.bindTo(metrics.registry()));
+    if (options.meters().isPresent()) {
+      // The binder may keep the registry, and read it without a scrape.
+      metrics.bindJvmMeters().run();
+      options.meters().get().bindTo(metrics.registry());
+    }
     CredentialRefresh.measure(context.tls(), metrics.registry());
     HttpListener http =
         listening(

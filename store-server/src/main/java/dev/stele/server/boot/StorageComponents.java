@@ -65,10 +65,6 @@ record StorageComponents(
     if (config.relay().isOn()) {
       RelayFiles.discardIfDue(directory.notes(), directory.store());
     }
-    NodeMetrics metrics = NodeMetrics.open(node.id(), config.etcd().listen().isPresent());
-    opened.first(metrics::close);
-
-    metrics.watch(alarms);
     IntegrityMonitor.recall(alarms, directory.notes());
     // They may be on different disks.
     FreeSpace disks = FreeSpace.of(List.of(directory.raft(), directory.store()));
@@ -81,9 +77,15 @@ record StorageComponents(
     startSpace.before();
 
     StorageSettings settings = PartSettings.storage(config);
-    RocksStateStore store = openStore(directory, settings, startSpace);
-    opened.first(store::close);
+    RocksStateStore store;
+    try (Preloader unused = Preloader.start(config)) {
+      store = openStore(directory, settings, startSpace);
+      opened.first(store::close);
+    }
     startSpace.after(store.intake()::drop);
+    NodeMetrics metrics = NodeMetrics.open(node.id(), config.etcd().listen().isPresent());
+    opened.first(metrics::close);
+    metrics.watch(alarms);
     metrics.watch(store);
     DiskSpaceMonitor monitor =
         new DiskSpaceMonitor(
