@@ -79,7 +79,11 @@ final class RestoredClusterTest {
   private final List<LeaseRef> oldLeases = new ArrayList<>();
   private LostCluster cluster;
   private StoreClient old;
+  private StoreClient forgetful;
+
+  /** No test calls it, so it must notice the restore by itself. */
   private StoreClient oldHolder;
+
   private LeaseHandle held;
   private Watch watch;
   private StoreClient fresh;
@@ -90,6 +94,7 @@ final class RestoredClusterTest {
   void loseAndRestore(@TempDir Path folder) throws IOException, InterruptedException {
     cluster = LostCluster.start(3);
     old = cluster.client();
+    forgetful = cluster.client();
     oldHolder = cluster.client();
     fill();
     Path snapshot = folder.resolve("backup.snapshot");
@@ -135,7 +140,7 @@ final class RestoredClusterTest {
     old.claims().next("shards", lease).join();
     old.claims().next("vms", lease).join();
     var unused =
-        oldHolder
+        forgetful
             .members()
             .register(
                 Registration.of("node7", "127.0.0.1:9")
@@ -148,6 +153,7 @@ final class RestoredClusterTest {
   void close() {
     fresh.close();
     old.close();
+    forgetful.close();
     oldHolder.close();
     cluster.close();
   }
@@ -285,7 +291,7 @@ final class RestoredClusterTest {
       // One that was there before: it knows the lost epoch from its first answer.
       assertThat(client.facts().get(WEB).join().fact()).isPresent();
     }
-    oldHolder.forgetEpoch();
+    forgetful.forgetEpoch();
     ConcurrentLinkedQueue<String> seen = new ConcurrentLinkedQueue<>();
     CompletableFuture<Long> complete = new CompletableFuture<>();
     CompletableFuture<String> change = new CompletableFuture<>();
@@ -305,10 +311,10 @@ final class RestoredClusterTest {
           }
         };
     try (Watch anew =
-        oldHolder.watch(Selector.prefix("desired/prod/app-")).fromInitialState().start(listener)) {
+        forgetful.watch(Selector.prefix("desired/prod/app-")).fromInitialState().start(listener)) {
       assertThat(complete.get(20, TimeUnit.SECONDS)).isGreaterThanOrEqualTo(FLOOR);
       assertThat(seen).hasSize(FACTS);
-      oldHolder.facts().put(Keys.desired("prod/app-3"), DesiredState.replicas(3)).join();
+      forgetful.facts().put(Keys.desired("prod/app-3"), DesiredState.replicas(3)).join();
       assertThat(change.get(20, TimeUnit.SECONDS)).isEqualTo("desired/prod/app-3");
       assertThat(anew.position()).isGreaterThan(FLOOR);
     }
