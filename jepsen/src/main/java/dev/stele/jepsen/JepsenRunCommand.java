@@ -77,6 +77,7 @@ public final class JepsenRunCommand extends SandboxCommand {
   private static final int NO_PASS = 3;
 
   private static final int SEEDS = 1_000_000;
+  private static final String ETCD_WORKLOADS = "register,append,watch,lease";
 
   private static final List<String> WITH_PROGRAM =
       List.of("--nodes", "--fault", "--duration", "--seed", "--out", "--loopback");
@@ -144,7 +145,7 @@ public final class JepsenRunCommand extends SandboxCommand {
       paramLabel = "NAME",
       description =
           "The clients' protocol: stele (default) or etcd. With etcd, the workloads are register,"
-              + " append, watch and lease.")
+              + " append, watch and lease; --workload also takes set, shelf and counter.")
   private Protocol protocol = Protocol.STELE;
 
   @Option(
@@ -407,9 +408,7 @@ public final class JepsenRunCommand extends SandboxCommand {
   }
 
   private @Nullable String workloads() {
-    return workloads != null || protocol == Protocol.STELE
-        ? workloads
-        : ids(protocol.workloads().stream());
+    return workloads != null || protocol == Protocol.STELE ? workloads : ETCD_WORKLOADS;
   }
 
   private static int code(CellResult.Verdict verdict) {

@@ -139,14 +139,9 @@ public final class ClusterCheckers {
       private boolean isOver;
 
       Silence(List<Operation> history, Findings findings) {
-        history.stream().filter(Silence::wasCommitted).forEach(it -> changes.add(it.end()));
+        // A delete is no proof: it may have found nothing, and is small even on a shelf.
+        history.stream().filter(Operation::isChange).forEach(it -> changes.add(it.end()));
         this.findings = findings;
-      }
-
-      /** Deletes count too: even without an effect they are committed. */
-      private static boolean wasCommitted(Operation operation) {
-        return operation.isChange()
-            || (operation.isOk() && operation.action() instanceof Action.Write);
       }
 
       /** Measures from one moment to the next; no fault begins or ends between them. */

@@ -109,7 +109,8 @@ public enum Mutant {
       "the etcd listener reports progress ahead of the delivered events",
       Workloads.WATCH,
       Faults.NONE,
-      Protocol.ETCD);
+      Protocol.ETCD),
+  LARGE_WRITES_FAIL("every write of more than 64 KiB fails", Workloads.SHELF, Faults.PAUSE);
 
   private static final Duration QUIET = Duration.ofSeconds(15);
 
@@ -131,9 +132,11 @@ public enum Mutant {
   Mutant(String about, Workloads workload, Faults fault, Protocol protocol) {
     this.protocol = protocol;
     this.about = about;
-    // Leases alone are too little load.
+    // Leases or shelves alone are too little load.
     this.workloads =
-        workload == Workloads.LEASE ? List.of(workload, Workloads.REGISTER) : List.of(workload);
+        workload == Workloads.LEASE || workload == Workloads.SHELF
+            ? List.of(workload, Workloads.REGISTER)
+            : List.of(workload);
     this.fault = fault;
   }
 

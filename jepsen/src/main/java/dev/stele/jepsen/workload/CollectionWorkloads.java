@@ -1,20 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
-import dev.stele.client.Compare;
-import dev.stele.client.Compare.Relation;
-import dev.stele.client.Expect;
-import dev.stele.client.Fact;
-import dev.stele.client.FactKey;
-import dev.stele.client.Got;
-import dev.stele.client.ListOptions;
-import dev.stele.client.Operation;
-import dev.stele.client.PutOptions;
-import dev.stele.client.ReadMode;
-import dev.stele.client.Selector;
-import dev.stele.client.TxnResult;
-import dev.stele.client.Walked;
-import dev.stele.client.Written;
 import dev.stele.client.error.SteleException;
 import dev.stele.jepsen.history.Action;
 import dev.stele.jepsen.history.Action.Step;
@@ -26,9 +12,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Lists in transactions, sets that only grow, and counters that only rise. */
@@ -59,17 +43,7 @@ final class CollectionWorkloads {
       long element = ((Action.Add) add).element();
       long call = worker.now();
       try {
-        Written written =
-            Worker.await(
-                worker
-                    .client()
-                    .facts()
-                    .raw()
-                    .put(
-                        space.key(set + "/" + element),
-                        new byte[0],
-                        PutOptions.none().expect(Expect.absent())));
-        worker.ok(call, add, written.revision(), written.info());
+        worker.ok(call, add, worker.store().create(space.path(set + "/" + element)));
       } catch (SteleException failure) {
         worker.unwritten(call, add, failure);
       }
@@ -79,21 +53,12 @@ final class CollectionWorkloads {
     private boolean read(Worker worker, long number) {
       String set = "s" + number;
       String prefix = space.prefix() + set + "/";
-      Queue<Long> found = new ConcurrentLinkedQueue<>();
       long call = worker.now();
       try {
-        Walked walked =
-            Worker.await(
-                worker
-                    .client()
-                    .facts()
-                    .raw()
-                    .forEach(
-                        Selector.prefix(prefix),
-                        ListOptions.defaults().withoutBodies(),
-                        fact ->
-                            found.add(Long.valueOf(fact.key().text().substring(prefix.length())))));
-        worker.ok(call, new Action.ReadSet(set, List.copyOf(found)), walked.revision());
+        Store.Listed keys = worker.store().keys(prefix);
+        List<Long> found =
+            keys.items().stream().map(key -> Long.valueOf(key.substring(prefix.length()))).toList();
+        worker.ok(call, new Action.ReadSet(set, found), keys.answer());
         return true;
       } catch (SteleException failure) {
         worker.unread(call, new Action.ReadSet(set, List.of()), failure);
@@ -139,13 +104,8 @@ final class CollectionWorkloads {
       }
     }
 
-    private Got<byte[]> get(Worker worker, String counter) {
-      return Worker.await(
-          worker.client().facts().raw().get(space.key(counter), ReadMode.linearizable()));
-    }
-
-    private static long value(Got<byte[]> got) {
-      return got.fact().map(fact -> Long.parseLong(KeySpace.text(fact.body()))).orElse(0L);
+    private static long value(Store.Read got) {
+      return Long.parseLong(Objects.requireNonNullElse(got.value(), "0"));
     }
 
     /** Whether there was an answer. */
@@ -153,9 +113,8 @@ final class CollectionWorkloads {
       String counter = "c" + number;
       long call = worker.now();
       try {
-        Got<byte[]> got = get(worker, counter);
-        worker.ok(
-            call, new Action.ReadCounter(counter, value(got)), got.info().revision(), got.info());
+        Store.Read got = worker.store().get(space.path(counter));
+        worker.ok(call, new Action.ReadCounter(counter, value(got)), got.answer());
         return true;
       } catch (SteleException failure) {
         worker.unread(call, new Action.ReadCounter(counter, 0), failure);
@@ -165,30 +124,22 @@ final class CollectionWorkloads {
 
     private void increase(Worker worker, String counter, int by) {
       Action increase = new Action.Increase(counter, by);
-      FactKey<byte[]> key = space.key(counter);
+      String key = space.path(counter);
       long call = worker.now();
       for (int tries = 0; tries < MAX_TRIES; tries++) {
-        Got<byte[]> got;
+        Store.Read got;
         try {
-          got = get(worker, counter);
+          got = worker.store().get(key);
         } catch (SteleException nothingSent) {
           worker.unread(call, increase, nothingSent);
           return;
         }
-        long modified = got.fact().map(Fact::modRevision).orElse(0L);
-        byte[] raised = KeySpace.bytes(Long.toString(value(got) + by));
+        Store.Condition unchanged = new Store.Modified(key, got.modified());
+        Store.Step raise = new Store.Step(key, Long.toString(value(got) + by));
         try {
-          TxnResult result =
-              Worker.await(
-                  worker
-                      .client()
-                      .facts()
-                      .txn()
-                      .when(Compare.modRevision(key, Relation.EQUAL, modified))
-                      .then(Operation.put(key, raised))
-                      .commit());
+          Store.Committed result = worker.store().txn(List.of(unchanged), List.of(raise));
           if (result.succeeded()) {
-            worker.ok(call, increase, result.revision(), result.info());
+            worker.ok(call, increase, result.answer());
             return;
           }
         } catch (SteleException failure) {

@@ -64,9 +64,43 @@ final class EtcdStore implements Store {
 
   @Override
   public Answer delete(String key) {
-    DeleteRangeRequest request = DeleteRangeRequest.newBuilder().setKey(bytes(key)).build();
+    return delete(DeleteRangeRequest.newBuilder().setKey(bytes(key)).build());
+  }
+
+  private Answer delete(DeleteRangeRequest request) {
     Reply<DeleteRangeResponse> reply = nodes.call(KVGrpc.getDeleteRangeMethod(), request);
     return nodes.answer(reply.response().getHeader(), reply.node());
+  }
+
+  @Override
+  public Answer create(String key) {
+    return put(key, "");
+  }
+
+  @Override
+  public Answer deleteAll(String prefix) {
+    ByteString end = EtcdWatch.end(prefix);
+    return delete(DeleteRangeRequest.newBuilder().setKey(bytes(prefix)).setRangeEnd(end).build());
+  }
+
+  @Override
+  public Listed keys(String prefix) {
+    return list(prefix, true);
+  }
+
+  @Override
+  public Listed values(String prefix) {
+    return list(prefix, false);
+  }
+
+  private Listed list(String prefix, boolean keys) {
+    RangeRequest all = range(prefix).setRangeEnd(EtcdWatch.end(prefix)).setKeysOnly(keys).build();
+    Reply<RangeResponse> reply = nodes.call(KVGrpc.getRangeMethod(), all);
+    return new Listed(
+        reply.response().getKvsList().stream()
+            .map(found -> (keys ? found.getKey() : found.getValue()).toStringUtf8())
+            .toList(),
+        nodes.answer(reply.response().getHeader(), reply.node()));
   }
 
   @Override

@@ -22,6 +22,13 @@ public enum Protocol {
   public List<Workloads> workloads() {
     return this == STELE
         ? List.of(Workloads.values())
-        : List.of(Workloads.REGISTER, Workloads.APPEND, Workloads.WATCH, Workloads.LEASE);
+        : List.of(
+            Workloads.REGISTER,
+            Workloads.APPEND,
+            Workloads.SET,
+            Workloads.SHELF,
+            Workloads.COUNTER,
+            Workloads.WATCH,
+            Workloads.LEASE);
   }
 }

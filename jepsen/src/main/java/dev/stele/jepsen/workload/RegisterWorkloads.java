@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
-import dev.stele.client.Deleted;
-import dev.stele.client.Fact;
-import dev.stele.client.Operation;
-import dev.stele.client.OperationResult;
-import dev.stele.client.Selector;
-import dev.stele.client.TxnResult;
 import dev.stele.client.error.SteleException;
 import dev.stele.jepsen.history.Action;
 import dev.stele.jepsen.workload.Workers.Worker;
 import dev.stele.jepsen.workload.Workload.KeyRotation;
 import dev.stele.jepsen.workload.Workload.KeySpace;
-import java.util.Arrays;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -188,87 +181,107 @@ final class RegisterWorkloads {
     /** Leaves time for the other workloads: each request writes or reads half a MiB. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
+    /**
+     * The process that writes whenever the others have not for {@link #PROBE_NANOS}. Otherwise the
+     * recovery check could measure a run of reads and deletes.
+     */
+    private static final int PROBER = 2;
+
+    private static final long PROBE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
     private final KeySpace space;
     private final KeyRotation rotation = new KeyRotation(SHELVES, OPERATIONS_OF_A_SHELF);
     private final AtomicLong values = new AtomicLong();
     private final AtomicLong probes = new AtomicLong();
+
+    /** When a large write was last acknowledged; 0 before the first. */
+    private volatile long filledNanos;
 
     BulkWorkload(KeySpace space) {
       this.space = space;
     }
 
     @Override
+    public boolean isNeededByAll(int process) {
+      return process == PROBER;
+    }
+
+    @Override
     public void act(Worker worker) {
-      String shelf = "s" + rotation.next(worker.random());
-      int roll = worker.random().nextInt(100);
-      boolean succeeded =
-          roll < 40 ? fill(worker, shelf) : roll < 60 ? empty(worker, shelf) : read(worker, shelf);
-      if (!succeeded) {
-        // With few, slow requests, the recovery check could otherwise measure a run of reads and
-        // timeouts. This shelf is unused, so the delete cannot hide a half-written one.
-        boolean unused = empty(worker, "probe" + probes.incrementAndGet());
+      if (worker.number() != PROBER) {
+        useShelf(worker, "s" + rotation.next(worker.random()));
+      } else if (worker.now() - filledNanos > PROBE_NANOS) {
+        // On a shelf of its own, it cannot hide a half-written one.
+        fill(worker, "probe" + probes.getAndIncrement() / OPERATIONS_OF_A_SHELF);
       }
       LockSupport.parkNanos(worker.random().nextLong(2 * PAUSE_NANOS));
     }
 
-    private Selector all(String shelf) {
-      return Selector.prefix(space.prefix() + shelf + "/");
+    private void useShelf(Worker worker, String shelf) {
+      int roll = worker.random().nextInt(100);
+      if (roll < 40) {
+        fill(worker, shelf);
+      } else if (roll < 60) {
+        empty(worker, shelf);
+      } else {
+        read(worker, shelf);
+      }
     }
 
-    private boolean fill(Worker worker, String shelf) {
+    @Override
+    public void conclude(Worker worker) {
+      // A run without faults has no recovery check.
+      if (filledNanos == 0) {
+        throw new IllegalStateException("shelf: no large write succeeded");
+      }
+    }
+
+    private String prefix(String shelf) {
+      return space.path(shelf + "/");
+    }
+
+    private void fill(Worker worker, String shelf) {
       String value = Long.toString(values.incrementAndGet());
-      byte[] body = Arrays.copyOf(KeySpace.bytes(value + " "), BODY_BYTES);
-      Operation[] puts =
-          IntStream.range(0, FACTS)
-              .mapToObj(i -> Operation.put(space.key(shelf + "/" + i), body))
-              .toArray(Operation[]::new);
+      String body = value + " " + "\0".repeat(BODY_BYTES - value.length() - 1);
+      List<Store.Step> puts =
+          IntStream.range(0, FACTS).mapToObj(i -> new Store.Step(prefix(shelf) + i, body)).toList();
       Action write = new Action.Write(shelf, value);
       long call = worker.now();
       try {
-        TxnResult filled = Worker.await(worker.client().facts().txn().then(puts).commit());
-        worker.ok(call, write, filled.revision(), filled.info());
-        return true;
+        worker.ok(call, write, worker.store().txn(List.of(), puts).answer());
+        filledNanos = worker.now();
       } catch (SteleException failure) {
         worker.unwritten(call, write, failure);
-        return false;
       }
     }
 
-    private boolean empty(Worker worker, String shelf) {
+    private void empty(Worker worker, String shelf) {
       Action delete = new Action.Write(shelf, null);
       long call = worker.now();
       try {
-        Deleted deleted = Worker.await(worker.client().facts().deleteAll(all(shelf)));
-        worker.ok(call, delete, deleted.revision(), deleted.info());
-        return true;
+        worker.ok(call, delete, worker.store().deleteAll(prefix(shelf)));
       } catch (SteleException failure) {
         worker.unwritten(call, delete, failure);
-        return false;
       }
     }
 
-    private boolean read(Worker worker, String shelf) {
-      Operation list = Operation.list(all(shelf), 0, false);
+    private void read(Worker worker, String shelf) {
       long call = worker.now();
       try {
-        TxnResult read = Worker.await(worker.client().facts().txn().then(list).commit());
-        List<Fact<byte[]>> facts = ((OperationResult.Listed) read.results().get(0)).facts();
-        worker.ok(call, new Action.Read(shelf, value(facts), 0), read.revision(), read.info());
-        return true;
+        Store.Listed read = worker.store().values(prefix(shelf));
+        worker.ok(call, new Action.Read(shelf, value(read.items()), 0), read.answer());
       } catch (SteleException failure) {
         worker.unread(call, new Action.Read(shelf, null, 0), failure);
-        return false;
       }
     }
 
     /** The value of all facts; if they differ, a text that was never written. */
-    private static @Nullable String value(List<Fact<byte[]>> facts) {
+    private static @Nullable String value(List<String> facts) {
       if (facts.isEmpty()) {
         return null;
       }
       SortedSet<String> values = new TreeSet<>();
-      for (Fact<byte[]> fact : facts) {
-        String text = KeySpace.text(fact.body());
+      for (String text : facts) {
         values.add(text.substring(0, text.indexOf(' ')));
       }
       return facts.size() == FACTS && values.size() == 1

@@ -17,12 +17,14 @@ import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Operation;
+import dev.stele.client.OperationResult;
 import dev.stele.client.PutOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Txn;
 import dev.stele.client.TxnResult;
+import dev.stele.client.Walked;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchBuilder;
@@ -40,6 +42,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 
 /** A {@link Store} on the Java client, which its owner closes. */
@@ -73,6 +77,37 @@ final class SteleStore implements Store {
   public Answer delete(String key) {
     Deleted deleted = await(client.facts().delete(fact(key)));
     return Answer.of(deleted.revision(), deleted.info());
+  }
+
+  @Override
+  public Answer create(String key) {
+    return write(client.facts(), key, "", PutOptions.none().expect(Expect.absent()));
+  }
+
+  @Override
+  public Answer deleteAll(String prefix) {
+    Deleted deleted = await(client.facts().deleteAll(Selector.prefix(prefix)));
+    return Answer.of(deleted.revision(), deleted.info());
+  }
+
+  @Override
+  public Listed keys(String prefix) {
+    Queue<String> keys = new ConcurrentLinkedQueue<>();
+    Selector all = Selector.prefix(prefix);
+    ListOptions options = ListOptions.defaults().withoutBodies();
+    Walked walked =
+        await(client.facts().raw().forEach(all, options, fact -> keys.add(fact.key().text())));
+    return new Listed(List.copyOf(keys), new Answer(walked.revision(), "", 0, ""));
+  }
+
+  @Override
+  public Listed values(String prefix) {
+    Operation list = Operation.list(Selector.prefix(prefix), 0, false);
+    TxnResult read = await(client.facts().txn().then(list).commit());
+    List<Fact<byte[]>> facts = ((OperationResult.Listed) read.results().get(0)).facts();
+    return new Listed(
+        facts.stream().map(fact -> KeySpace.text(fact.body())).toList(),
+        Answer.of(read.revision(), read.info()));
   }
 
   @Override

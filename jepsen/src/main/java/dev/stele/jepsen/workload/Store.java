@@ -22,7 +22,19 @@ interface Store extends AutoCloseable {
 
   Answer put(String key, String value);
 
+  /** Puts an empty value at a key that was never used. */
+  Answer create(String key);
+
   Answer delete(String key);
+
+  /** Deletes all keys below a prefix at one revision. */
+  Answer deleteAll(String prefix);
+
+  /** A linearizable list of the keys below a prefix. */
+  Listed keys(String prefix);
+
+  /** The same for their values, in one response. */
+  Listed values(String prefix);
 
   /** Puts if the key's mod revision is {@code modified}. */
   Committed putIf(String key, long modified, String value);
@@ -90,6 +102,9 @@ interface Store extends AutoCloseable {
 
   /** A key's value and mod revision; null and 0 if it does not exist. */
   record Read(@Nullable String value, long modified, Answer answer) {}
+
+  /** Keys or values, at the answer's revision. */
+  record Listed(List<String> items, Answer answer) {}
 
   /**
    * The result of a conditional request.

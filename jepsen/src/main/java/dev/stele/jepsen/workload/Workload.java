@@ -53,7 +53,7 @@ public interface Workload {
     SET("grow-only sets", 5, SetWorkload::new),
     SHELF(
         "groups of large facts that are written, deleted and listed atomically",
-        2,
+        3,
         BulkWorkload::new),
     COUNTER("increments that must be applied exactly once", 5, CounterWorkload::new),
     WATCH("watches of other clients' writes", 7, WatchWorkload::new),

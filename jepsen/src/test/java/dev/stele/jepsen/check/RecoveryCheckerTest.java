@@ -46,7 +46,7 @@ final class RecoveryCheckerTest {
   }
 
   @Test
-  void noOpDeleteCountsAsWriteProgress() {
+  void deleteDoesNotCountAsRecovery() {
     Operation over = Operation.ok(9, 1, 5, 0, new Action.Fault("kill"));
     Operation deleted =
         Operation.ok(1, seconds(6) - 1, seconds(6), 1, new Action.Write("key", null));
@@ -56,8 +56,6 @@ final class RecoveryCheckerTest {
             new RecoveryChecker()
                 .check(List.of(over, deleted, written), Limits.defaults())
                 .isValid())
-        .isTrue();
-    assertThat(new RecoveryChecker().check(List.of(over, written), Limits.defaults()).isValid())
         .isFalse();
   }
 

@@ -45,10 +45,11 @@ final class CellPlanTest {
 
   @Test
   void rejectsPlansTheEtcdProtocolCannotRun() {
-    assertThatThrownBy(() -> cell(3).through(Protocol.ETCD))
+    CellPlan claims = new CellPlan(3, List.of(Workloads.CLAIM), Faults.KILL, CellPlan.MIN, 1);
+    assertThatThrownBy(() -> claims.through(Protocol.ETCD))
         .hasMessage(
-            "--protocol etcd cannot be combined with the workload set; its workloads are register,"
-                + " append, watch, lease");
+            "--protocol etcd cannot be combined with the workload claim; its workloads are register,"
+                + " append, set, shelf, counter, watch, lease");
     CellPlan upgrade = new CellPlan(3, List.of(Workloads.WATCH), Faults.VERSIONS, CellPlan.MIN, 1);
     assertThatThrownBy(() -> upgrade.through(Protocol.ETCD)).hasMessageContaining("versions");
     CellPlan plain = new CellPlan(3, List.of(Workloads.WATCH), Faults.KILL, CellPlan.MIN, 1);
