@@ -9,6 +9,7 @@ import dev.stele.jepsen.run.CellResult.InjectionResult;
 import dev.stele.jepsen.run.CellResult.LeaderSeen;
 import dev.stele.jepsen.run.CellResult.Verdict;
 import dev.stele.jepsen.run.CellResult.WorkloadResult;
+import dev.stele.jepsen.run.NodeJvm;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -38,6 +39,7 @@ public final class Report {
             report.add(
                 "<p><span class='soft'>%s:</span> <code>%s</code></p>",
                 Html.text(name), Html.text(value)));
+    cells.stream().map(CellResult::jvm).filter(Objects::nonNull).distinct().forEach(report::jvm);
     report.add(
         "<p class='soft'>A seed reproduces which nodes faults hit and when, not how"
             + " operations interleave. Histories are in histories/; <code>stele jepsen"
@@ -50,6 +52,12 @@ public final class Report {
 
   private void add(String format, Object... values) {
     html.append(String.format(Locale.ROOT, format, values)).append('\n');
+  }
+
+  private void jvm(NodeJvm jvm) {
+    add(
+        "<details><summary><span class='soft'>Nodes:</span> %s</summary><code>%s</code></details>",
+        Html.text(jvm.summary()), Html.text(jvm.command()));
   }
 
   private void head(List<CellResult> cells) throws IOException {

@@ -52,7 +52,10 @@ final class FaultRunIT {
     assertThat(cell.get("workloads"))
         .hasSize(2)
         .allSatisfy(evaluated -> assertThat(evaluated.get("verdict").asText()).isEqualTo("VALID"));
-    assertThat(out.resolve("report.html")).isNotEmptyFile();
+    assertThat(out.resolve("report.html"))
+        .content()
+        .contains("heap 256m")
+        .doesNotContain("TieredStopAtLevel", "UsePerfData");
     assertThat(Files.readAllLines(Path.of("/proc/self/mounts"))).isEqualTo(mounts);
     assertThat(Files.readAllLines(Path.of("/proc/self/net/dev")))
         .extracting(line -> line.split(":", 2)[0])

@@ -27,7 +27,7 @@ import java.util.zip.ZipFile;
 
 /** Executes test runs in sandboxes, and collects their results. */
 public final class Campaign {
-  /** In shorter runs the optimising compiler costs more than it saves. */
+  /** In shorter runs the optimizing compiler costs the clients more than it saves. */
   private static final Duration WORTH_COMPILING = Duration.ofMinutes(2);
 
   private final Path folder;

@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  *     successful run
  * @param figures throughput and latency over time
  * @param build that produced it; null in results of earlier builds
+ * @param jvm of the first node; null if unknown, as for an existing cluster
  */
 public record CellResult(
     int nodes,
@@ -43,7 +44,8 @@ public record CellResult(
     List<WorkloadResult> workloads,
     List<String> problems,
     CellResult.Figures figures,
-    @Nullable String build) {
+    @Nullable String build,
+    @Nullable NodeJvm jvm) {
   public CellResult {
     strikes = List.copyOf(strikes);
     leaders = List.copyOf(leaders);
@@ -51,7 +53,7 @@ public record CellResult(
     problems = List.copyOf(problems);
   }
 
-  /** A result without its build. */
+  /** A result without its build and JVM. */
   public CellResult(
       int nodes,
       String fault,
@@ -65,7 +67,7 @@ public record CellResult(
       Figures figures) {
     this(
         nodes, fault, seed, seconds, quietRate, strikes, leaders, workloads, problems, figures,
-        null);
+        null, null);
   }
 
   /** From the best to the worst. */

@@ -100,7 +100,7 @@ public final class SandboxRun {
                 environment,
                 together.get(0).nodes(),
                 SETTINGS,
-                own(together.get(0).isSecure()),
+                nodeEnvironment(),
                 folder.resolve("logs"),
                 Sandbox.mayMountDisks(environment),
                 together.stream().anyMatch(cell -> cell.fault().needsPreload()),
@@ -110,6 +110,8 @@ public final class SandboxRun {
                 together.get(0).protocol() == Protocol.ETCD),
             together.get(0).nodes() + 1 + (hasRelays ? SandboxCluster.RELAYS : 0));
     cluster.start();
+    NodeJvm jvm = NodeJvm.of(cluster.nodes().get(0).pid());
+    progress.accept("the nodes run on " + jvm.summary());
     StoreClientBuilder asNode =
         StoreClient.builder().endpoints(cluster.endpoints()).requestTimeout(OPERATOR_TIMEOUT);
     // Only a node can give the first permission.
@@ -132,7 +134,7 @@ public final class SandboxRun {
         cluster.startRelays(SandboxCluster.START_TIMEOUT);
       }
       for (CellPlan cell : together) {
-        run(cell, cluster, operator);
+        run(cell, cluster, operator, jvm);
       }
     }
   }
@@ -158,23 +160,19 @@ public final class SandboxRun {
         .toList();
   }
 
-  private Map<String, String> own(boolean secure) {
-    Map<String, String> own = new HashMap<>(servers);
-    String options = environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
-    if (secure && options.startsWith(Sandbox.ONLY_C1)) {
-      // C1 encrypts many times slower. The launcher's own tuning uses C2 for just that code.
-      // Its eager compilation would overload nodes that restart together on shared cores.
-      options =
-          "-XX:CompileThresholdScaling=0.5 -XX:CICompilerCount=6"
-              + options.substring(Sandbox.ONLY_C1.length());
-      own.put("STELE_SERVER_LOAD", "light");
-    }
-    own.put(Sandbox.JAVA_OPTIONS, "-XX:-UsePerfData " + options);
-    own.put("STELE_SERVER_HEAP", "512m");
-    return own;
+  /** The launcher chooses the heap and the compiler, as it does in production. */
+  private Map<String, String> nodeEnvironment() {
+    Map<String, String> variables = new HashMap<>(servers);
+    // Mutants share this process's compiler flags, to reach their races within a short run.
+    String options =
+        servers.isEmpty()
+            ? Sandbox.usersJavaOptions(environment)
+            : environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
+    variables.put(Sandbox.JAVA_OPTIONS, options);
+    return variables;
   }
 
-  private void run(CellPlan plan, SandboxCluster cluster, StoreClient operator)
+  private void run(CellPlan plan, SandboxCluster cluster, StoreClient operator, NodeJvm jvm)
       throws IOException, InterruptedException {
     progress.accept(plan.fault().id() + ": " + plan.fault().about());
     Clock clock = new Clock();
@@ -207,7 +205,8 @@ public final class SandboxRun {
               workloads,
               ran.problems(),
               Figures.of(running.operations(), ran.began(), ran.ended()),
-              build);
+              build,
+              jvm);
       files.write(plan, result);
       progress.accept(ResultText.summary(result));
       if (result.verdict() == CellResult.Verdict.ANOMALIES) {

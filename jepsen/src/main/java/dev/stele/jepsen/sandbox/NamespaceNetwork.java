@@ -41,6 +41,11 @@ public final class NamespaceNetwork implements Network {
   static NamespaceNetwork create(int nodes) throws IOException {
     Path names = Sandbox.ROOT.resolve("netns");
     Tools.run("mount", "-t", "tmpfs", "tmpfs", Sandbox.ROOT.toString());
+    // A killed JVM leaves a file here, named after a process id that is only unique in the sandbox.
+    Path perfData = Path.of("/tmp/hsperfdata_root");
+    if (Files.isDirectory(perfData)) {
+      Tools.run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", perfData.toString());
+    }
     Files.createDirectories(names);
     NamespaceNetwork network = new NamespaceNetwork(nodes);
     Tools.run("ip", "link", "set", "lo", "up");

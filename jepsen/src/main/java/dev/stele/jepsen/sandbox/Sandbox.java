@@ -40,8 +40,10 @@ public enum Sandbox {
   /** Flags of the JVMs of servers and clients, in their environment. */
   public static final String JAVA_OPTIONS = "STELE_JAVA_OPTS";
 
-  /** Under a light load, {@link #JAVA_OPTIONS} begin with this flag. */
-  public static final String ONLY_C1 = "-XX:TieredStopAtLevel=1";
+  /** The user's {@link #JAVA_OPTIONS}, without those that the sandbox adds. */
+  private static final String USERS_OPTIONS = "STELE_JEPSEN_USERS_JAVA_OPTS";
+
+  private static final String ONLY_C1 = "-XX:TieredStopAtLevel=1";
 
   private static final List<String> AS_ROOT =
       List.of("--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child");
@@ -132,6 +134,7 @@ public enum Sandbox {
     Map<String, String> environment = builder.environment();
     Tools.withAdministratorsPath(environment);
     environment.put(INSIDE, name());
+    environment.put(USERS_OPTIONS, environment.getOrDefault(JAVA_OPTIONS, ""));
     List<String> whole;
     if (this == LOOPBACK) {
       Path folder = Files.createTempDirectory("stele-jepsen");
@@ -149,6 +152,11 @@ public enum Sandbox {
     }
     whole.addAll(command);
     return builder.command(whole);
+  }
+
+  /** The JVM flags that the user set outside of this process's sandbox; usually none. */
+  public static String usersJavaOptions(Map<String, String> environment) {
+    return environment.getOrDefault(USERS_OPTIONS, "");
   }
 
   /** The folder of this process's sandbox, which is deleted at the end. */
