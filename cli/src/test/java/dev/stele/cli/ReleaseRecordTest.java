@@ -43,14 +43,27 @@ final class ReleaseRecordTest {
       release() { commit Release && PATH=$PWD/tools:$PATH .ci/release ../release; }
       """;
 
+  /** Stands in for the build of the archives. */
+  private static final String ARCHIVES =
+      """
+      jdk() { echo /jdk; }
+      mvn() {
+        echo built >>../builds
+        mkdir -p {cli/package,jepsen}/target target/stele/bin target/jepsen && cp stele target/stele/bin
+        tar -czf cli/package/target/stele-2-linux-x64.tar.gz -C target stele
+        tar -czf jepsen/target/stele-jepsen-2.tar.gz -C target jepsen
+      }
+      """;
+
   private static final String STELE =
       """
       #!/usr/bin/env bash
       arguments=" $* "; out=${arguments#* --out }; out=${out%% *}
-      cell() { mkdir -p "$1/cells" && echo '{"fault":"'"$2"'","strikes":[{},{}],"workloads":[{"ok":600,"verdict":"'"$3"'"}]}' >"$1/cells/$2.json"; }
+      jvm="Java ${RUNTIME:-25}.0${STELE_SERVER_LOAD:+, C2}"; [[ -z $STELE_JAVA ]] || jvm='Java 17.0'
+      cell() { mkdir -p "$1/cells" && echo '{"fault":"'"$2"'","jvm":{"summary":"'"$jvm"'"},"strikes":[{},{}],"workloads":[{"ok":600,"verdict":"'"$3"'"}]}' >"$1/cells/$2.json"; }
       case $2 in
         list) jq -n '{faults: [{name: ("none", "kill", "dns", "versions", "processes", "ring")}], mutants: [{name: ("a", "b", "c")}]}' ;;
-        run) for fault in ${4//,/ }; do cell "$out" "$fault" VALID && echo "$fault ${*:9}" | xargs >>../ran; done ;;
+        run) for fault in ${4//,/ }; do cell "$out" "$fault" VALID && echo "$fault ${*:9:2} $STELE_JAVA_OPTS" | xargs >>../ran; done ;;
         mutants) for mutant in ${4//,/ }; do cell "$out/$mutant" kill ANOMALIES; done && cell "$out/unmutated" kill VALID ;;
         aging) [[ $arguments != *--mutant* ]] || { echo "keeps growing: $GROWING" >&2; exit "$MUTANT_EXIT"; } ;;
         compare) cat ../comparison ;;
@@ -155,8 +168,11 @@ final class ReleaseRecordTest {
 
   @Test
   void thePartsCoverEveryFaultAndMutant() throws Exception {
-    succeed("long_run faults-{,tls-,five-}{1,2} mutants-{1,2}");
+    succeed(
+        ARCHIVES
+            + "export STELE_JAVA_OPTS=-Xmx1g; long_run faults-{,tls-,five-}{1,2} faults-etcd mutants-{1,2}");
 
+    assertThat(directory.resolve("builds")).content().hasLineCount(1);
     assertThat(Files.readAllLines(directory.resolve("ran")))
         .containsExactlyInAnyOrder(
             "kill",
@@ -164,6 +180,9 @@ final class ReleaseRecordTest {
             "versions",
             "processes",
             "ring",
+            "kill --protocol etcd",
+            "dns --protocol etcd",
+            "ring --protocol etcd",
             "kill --secure",
             "dns --secure",
             "ring --secure",
@@ -177,6 +196,14 @@ final class ReleaseRecordTest {
         .containsPattern("`faults-1` . passed .* faults: 3, injections: 6, operations: 1,800 ")
         .containsPattern("`mutants-1` . passed .* . mutants detected: 2 ")
         .contains("| `short-1` | not run |");
+  }
+
+  @Test
+  void aFaultPartNeedsAnArchiveOfItsSourcesWithTheShippedRuntime() throws Exception {
+    Result result = run(ARCHIVES + "use_archive; echo >>pom.xml; RUNTIME=21 long_run faults-tls-1");
+
+    assertThat(result.output()).contains("the nodes ran on 'Java 21.0'", "failed: faults-tls-1");
+    assertThat(directory.resolve("builds")).content().hasLineCount(2);
   }
 
   @Test
