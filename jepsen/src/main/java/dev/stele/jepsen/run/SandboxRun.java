@@ -161,8 +161,10 @@ public final class SandboxRun {
   }
 
   /** The launcher chooses the heap and the compiler, as it does in production. */
-  private Map<String, String> nodeEnvironment() {
-    Map<String, String> variables = new HashMap<>(servers);
+  Map<String, String> nodeEnvironment() {
+    Map<String, String> variables = new HashMap<>(environment);
+    variables.keySet().retainAll(List.of("STELE_JAVA", "STELE_SERVER_HEAP", "STELE_SERVER_LOAD"));
+    variables.putAll(servers);
     // Mutants share this process's compiler flags, to reach their races within a short run.
     String options =
         servers.isEmpty()
