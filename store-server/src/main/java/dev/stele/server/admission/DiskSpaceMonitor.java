@@ -21,6 +21,9 @@ public final class DiskSpaceMonitor {
   /** How long the free space may be unreadable before the alarm is raised. */
   static final Duration UNREADABLE_GRACE = Duration.ofSeconds(10);
 
+  /** More than any disk writes in a second. */
+  static final long AMPLE_BYTES = 16L << 30;
+
   private static final Logger LOG = LoggerFactory.getLogger(DiskSpaceMonitor.class);
 
   private final FreeSpace disk;
@@ -29,6 +32,7 @@ public final class DiskSpaceMonitor {
   private final Alarms alarms;
   private final Ticker ticker;
   private volatile long freeBytes = -1;
+  private boolean ample;
   private boolean unreadable;
   private long unreadableSinceNanos;
 
@@ -52,6 +56,7 @@ public final class DiskSpaceMonitor {
     try {
       least = disk.least();
     } catch (IOException e) {
+      ample = false;
       unreadable(e);
       return;
     }
@@ -59,6 +64,7 @@ public final class DiskSpaceMonitor {
     freeBytes = least.bytes();
     long pending = pendingBytes.getAsLong();
     long left = Math.max(0, least.bytes() - pending);
+    ample = left - clearBytes() >= AMPLE_BYTES;
     if (left < reserveBytes) {
       alarms.raise(Alarm.DISK_LOW, why(least, pending));
     } else if (left >= clearBytes()) {
@@ -88,6 +94,11 @@ public final class DiskSpaceMonitor {
     } else if (ticker.nanos() - unreadableSinceNanos >= UNREADABLE_GRACE.toNanos()) {
       alarms.raise(Alarm.DISK_LOW, "cannot read the free disk space: " + e);
     }
+  }
+
+  /** Whether the last check found so much space that the reserve is more than a second away. */
+  boolean isAmple() {
+    return ample;
   }
 
   /** The free space at the last successful check; -1 before the first. Any thread. */

@@ -4,10 +4,6 @@ package dev.stele.server.admission;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.FaultPolicy;
 import java.time.Duration;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Polls a {@link DiskSpaceMonitor} on a dedicated thread, so that a hung disk blocks nothing else.
@@ -16,9 +12,11 @@ public final class DiskSpacePoller implements AutoCloseable {
   /** Even at the network's full speed, far less than the reserve is written in this time. */
   static final Duration EVERY = Duration.ofMillis(250);
 
-  private final ScheduledExecutorService thread;
+  private static final Duration EVERY_WHILE_AMPLE = Duration.ofSeconds(1);
 
-  private DiskSpacePoller(ScheduledExecutorService thread) {
+  private final WorkerThread thread;
+
+  private DiskSpacePoller(WorkerThread thread) {
     this.thread = thread;
   }
 
@@ -30,25 +28,20 @@ public final class DiskSpacePoller implements AutoCloseable {
    */
   public static DiskSpacePoller start(DiskSpaceMonitor watch, FaultPolicy faults) {
     watch.poll();
-    ScheduledExecutorService thread =
-        Executors.newSingleThreadScheduledExecutor(WorkerThread.named("stele-disk"));
-    ScheduledFuture<?> unused =
-        thread.scheduleWithFixedDelay(
-            () -> poll(watch, faults), EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);
+    WorkerThread thread =
+        new WorkerThread("stele-disk", () -> poll(watch), faults, "cannot monitor free disk space");
+    thread.start();
     return new DiskSpacePoller(thread);
   }
 
-  private static void poll(DiskSpaceMonitor watch, FaultPolicy faults) {
-    try {
-      watch.poll();
-    } catch (RuntimeException | Error e) {
-      faults.fatal("cannot monitor free disk space", e);
-    }
+  private static long poll(DiskSpaceMonitor watch) {
+    watch.poll();
+    return (watch.isAmple() ? EVERY_WHILE_AMPLE : EVERY).toNanos();
   }
 
   /** Does not wait for a running check: the disk may never respond. */
   @Override
   public void close() {
-    thread.shutdownNow();
+    thread.close(Duration.ZERO);
   }
 }

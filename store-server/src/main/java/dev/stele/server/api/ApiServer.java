@@ -5,10 +5,13 @@ import dev.stele.proto.v1.CallBatch;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.HelloRequest;
 import dev.stele.server.api.grpc.AppliedMetrics;
+import dev.stele.server.common.IdleTimer;
 import dev.stele.server.diagnostics.EtcdHealthPage;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.peer.ClusterAlarms;
 import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.peer.PeerProbe;
+import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.request.LeaderLink;
@@ -36,7 +39,6 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,7 +78,8 @@ public final class ApiServer implements AutoCloseable {
   private final EtcdHealthPage etcdHealth;
   private final RpcTable served;
   private final List<Rpc> etcdServices;
-  private final ScheduledFuture<?> timer;
+  private final IdleTimer timer;
+  private volatile boolean serving;
 
   private ApiServer(ApiSettings settings, RequestLayer requests, Network network) {
     ServerContext context = requests.context();
@@ -125,7 +128,18 @@ public final class ApiServer implements AutoCloseable {
             .often(services.keepAlives::hasStreams, services.keepAlives::sweep)
             .every(PeerMonitor.TICK, peers::tick)
             .every(PeerMonitor.TICK, () -> probeLeader(context))
-            .start(loops.timer());
+            .start(loops.timer(), () -> isIdle(requests));
+    connections.onInput(timer::resume);
+  }
+
+  /** Without peers, calls in flight or permissions, only a request can give the timer work. */
+  private boolean isIdle(RequestLayer requests) {
+    ServerContext context = requests.context();
+    return serving
+        && context.leadership().role() == Leadership.Role.LEADER
+        && context.nodes().size() == 1
+        && context.store().meta().authRevision() == 0
+        && requests.memory().reservations(Purpose.CALL) == 0;
   }
 
   /**
@@ -195,6 +209,7 @@ public final class ApiServer implements AutoCloseable {
 
   /** Load balancers send no service name, which checks the whole server. */
   private void showHealth(ServingStatus status) {
+    serving = status == ServingStatus.SERVING;
     health.setStatus(FactsGrpc.SERVICE_NAME, status);
     health.setStatus(HealthStatusManager.SERVICE_NAME_ALL_SERVICES, status);
   }
@@ -279,7 +294,7 @@ public final class ApiServer implements AutoCloseable {
    */
   public void close(Duration grace) {
     readiness.stop();
-    timer.cancel(false);
+    timer.cancel();
     health.enterTerminalState();
 
     sites.shutdown();

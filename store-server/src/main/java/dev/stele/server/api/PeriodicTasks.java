@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api;
 
+import dev.stele.server.common.IdleTimer;
 import dev.stele.server.common.WorkerThread;
+import dev.stele.server.port.Ticker;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,12 +16,13 @@ import org.slf4j.LoggerFactory;
 
 /** Runs periodic tasks from one timer. With a timer each, they would wake the thread in turn. */
 final class PeriodicTasks {
-  static final Duration TICK = Duration.ofMillis(200);
+  static final Duration TICK = IdleTimer.INTERVAL;
 
   private static final Logger LOG = LoggerFactory.getLogger(PeriodicTasks.class);
 
   private final List<Task> tasks = new ArrayList<>();
-  private long ticks;
+  private long ticks = -1;
+  private long tickedNanos = Ticker.SYSTEM.nanos();
 
   private record Task(long period, BooleanSupplier isBusy, Runnable work) {}
 
@@ -35,25 +38,32 @@ final class PeriodicTasks {
     return this;
   }
 
-  /** Runs each task now, and then periodically until the returned future is cancelled. */
-  ScheduledFuture<?> start(ScheduledExecutorService timer) {
-    return WorkerThread.repeat(
-        timer,
-        Duration.ZERO,
-        TICK,
-        () -> {
-          tick();
-          scheduleBusy(timer);
-        });
+  /** Runs each task now, and then periodically: only once a second while {@code isIdle}. */
+  IdleTimer start(ScheduledExecutorService thread, BooleanSupplier isIdle) {
+    thread.execute(() -> tick(1));
+    IdleTimer timer =
+        new IdleTimer(
+            thread,
+            () -> {
+              long now = Ticker.SYSTEM.nanos();
+              tick(Math.max(1, (now - tickedNanos) / TICK.toNanos()));
+              tickedNanos = now;
+              scheduleBusy(thread);
+              return isIdle.getAsBoolean()
+                  && tasks.stream().noneMatch(it -> it.isBusy().getAsBoolean());
+            });
+    timer.resume();
+    return timer;
   }
 
-  void tick() {
+  /** Runs each task once that was due in the last {@code elapsed} ticks. */
+  void tick(long elapsed) {
+    ticks += elapsed;
     for (Task task : tasks) {
-      if (ticks % task.period() == 0) {
+      if (ticks % task.period() < elapsed) {
         run(task);
       }
     }
-    ticks++;
   }
 
   private void scheduleBusy(ScheduledExecutorService timer) {

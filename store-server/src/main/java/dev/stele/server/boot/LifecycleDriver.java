@@ -268,8 +268,17 @@ final class LifecycleDriver implements Lifecycle {
     if (state instanceof State.Stopped || state instanceof State.Removed) {
       return WorkerThread.UNTIL_WOKEN;
     }
+    if (state instanceof State.Serving && isAlone()) {
+      return READ_MARKERS_EVERY.toNanos();
+    }
     return (state instanceof State.Serving || state instanceof State.Relaying ? SERVING_TICK : TICK)
         .toNanos();
+  }
+
+  private boolean isAlone() {
+    return node.isOpen()
+        && node.last().consensus() instanceof ConsensusNode consensus
+        && consensus.place().isAlone();
   }
 
   /** Returns whether there are new effects. */

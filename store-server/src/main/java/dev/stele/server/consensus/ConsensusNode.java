@@ -2,6 +2,7 @@
 package dev.stele.server.consensus;
 
 import dev.stele.server.common.DeadlineSweeper;
+import dev.stele.server.common.IdleTimer;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.CheckpointDownloader.Setup;
@@ -45,7 +46,6 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -56,7 +56,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
@@ -70,7 +69,6 @@ import java.util.stream.Collectors;
  * store. The caller opens, flushes and closes the store.
  */
 public final class ConsensusNode implements Replication, AutoCloseable {
-  private static final long MAINTENANCE_MILLIS = 200;
 
   private final FaultPolicy faults;
   private final DeadlineSweeper sweeper;
@@ -295,10 +293,14 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     channels.follow(raft.cluster());
     proposer.start(raft.senderThread());
     metrics.bind();
+    IdleTimer timer = new IdleTimer(maintenance, this::maintain);
+    raft.onLogTask(
+        () -> {
+          health.wake();
+          timer.resume();
+        });
     health.start();
-    membership.start();
-    Duration every = Duration.ofMillis(MAINTENANCE_MILLIS);
-    ScheduledFuture<?> unused = WorkerThread.repeat(maintenance, every, every, this::maintain);
+    timer.resume();
   }
 
   public OwnPlace place() {
@@ -479,7 +481,8 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     releases.shutdown();
   }
 
-  private void maintain() {
+  /** Returns whether there is nothing to do until the next write. */
+  private boolean maintain() {
     try {
       if (place.hasStoppedUnexplained()) {
         faults.fatal(
@@ -498,10 +501,12 @@ public final class ConsensusNode implements Replication, AutoCloseable {
       bootstrap.maintain();
       noOps.maintain();
       metrics.refresh();
+      return place.isAlone() && raft.isIdle() && raft.meta().identity().isPresent();
     } catch (RuntimeException e) {
       if (!closed.get()) {
         faults.fatal("Raft maintenance failed", e);
       }
+      return false;
     }
   }
 

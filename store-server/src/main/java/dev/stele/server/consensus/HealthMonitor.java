@@ -48,8 +48,12 @@ final class HealthMonitor {
   }
 
   void start() {
-    raft.onLogTask(thread::wake);
     thread.start();
+  }
+
+  /** Resumes the checks when a task of the log begins. */
+  void wake() {
+    thread.wake();
   }
 
   /** Resumes the checks after a change that does not involve the log. */

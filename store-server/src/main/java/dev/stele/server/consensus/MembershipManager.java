@@ -64,14 +64,10 @@ public final class MembershipManager implements Membership, AutoCloseable {
     this.moves = new MoveRecorder(parts, changes);
   }
 
-  /** Call this once Ratis has started. */
-  void start() {
-    repairer.start();
-  }
-
   /** Called periodically; never blocks. */
   void maintain() {
     view.noteRemovals();
+    repairer.maintain();
   }
 
   /** Sets this node's {@code node.leader-priority}. */

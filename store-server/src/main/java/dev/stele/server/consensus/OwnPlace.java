@@ -92,6 +92,11 @@ public final class OwnPlace {
         elapsedMillis);
   }
 
+  /** Whether this node leads, and is the only member. Only its own log can change that. */
+  public boolean isAlone() {
+    return raft.view().leaderReady() && raft.cluster().nodes().size() == 1;
+  }
+
   /** A store that has not been flushed shows no level, until a leader reaches the node. */
   private boolean announces() {
     return raft.cluster().hasMoved()

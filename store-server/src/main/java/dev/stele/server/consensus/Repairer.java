@@ -67,6 +67,7 @@ final class Repairer implements Membership.Repairs {
   private final MembershipParts setup;
   private final MembershipChanges changes;
   private final Ticker ticker;
+  private @Nullable ScheduledFuture<?> timer;
 
   // These belong to the thread.
   private final Set<String> asked = new HashSet<>();
@@ -83,8 +84,15 @@ final class Repairer implements Membership.Repairs {
     this.nextYieldNanos = ticker.nanos();
   }
 
-  void start() {
-    ScheduledFuture<?> unused = WorkerThread.repeat(setup.thread(), EVERY, EVERY, this::tick);
+  /** Searches only while this node leads others. One thread calls this periodically. */
+  void maintain() {
+    boolean needed = setup.raft().view().leaderReady() && setup.raft().cluster().nodes().size() > 1;
+    if (needed && timer == null) {
+      timer = WorkerThread.repeat(setup.thread(), Duration.ZERO, EVERY, this::tick);
+    } else if (!needed && timer != null) {
+      timer.cancel(false);
+      timer = null;
+    }
   }
 
   private void tick() {

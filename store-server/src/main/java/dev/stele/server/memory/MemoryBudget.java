@@ -296,6 +296,9 @@ public final class MemoryBudget {
     List<Waiter> over = new ArrayList<>();
     List<Runnable> granted;
     synchronized (this) {
+      if (waiting == 0 && !contended && !clients.small.isNearlyFull()) {
+        return;
+      }
       waiting = 0;
       for (Lane lane : queues) {
         waiting +=

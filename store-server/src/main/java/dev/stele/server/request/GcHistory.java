@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Samples the JVM's garbage collection time, so that a call need not read it. Thread-safe. */
 final class GcHistory {
   /** At one sample a second, this covers the longest deadline. */
   static final int SAMPLES = 64;
+
+  private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final LongSupplier totalMillis;
   private final Deque<Sample> samples = new ArrayDeque<>();
@@ -21,11 +26,19 @@ final class GcHistory {
   }
 
   /** Leaves out the concurrent cycles of ZGC and Shenandoah, which pause nothing. */
-  static long jvmMillis() {
-    return ManagementFactory.getGarbageCollectorMXBeans().stream()
-        .filter(collector -> !collector.getName().endsWith("Cycles"))
-        .mapToLong(collector -> Math.max(0, collector.getCollectionTime()))
-        .sum();
+  static GcHistory ofJvm() {
+    List<GarbageCollectorMXBean> pausing =
+        ManagementFactory.getGarbageCollectorMXBeans().stream()
+            .filter(collector -> !collector.getName().endsWith("Cycles"))
+            .toList();
+    return new GcHistory(
+        () -> pausing.stream().mapToLong(it -> Math.max(0, it.getCollectionTime())).sum());
+  }
+
+  synchronized void sampleIfDue(long nowNanos) {
+    if (samples.isEmpty() || nowNanos - samples.getFirst().nanos() >= INTERVAL_NANOS) {
+      sample(nowNanos);
+    }
   }
 
   synchronized void sample(long nowNanos) {

@@ -57,7 +57,8 @@ public final class Readiness {
 
   /** A relay stays ready while it is cut off. */
   private Optional<NodeAddress> heardLeader() {
-    return context.membership().relay().isEmpty()
+    return context.leadership().role() != Leadership.Role.LEADER
+            && context.membership().relay().isEmpty()
             && context.leadership().standing().contactAgeMillis() <= MAX_CONTACT_AGE.toMillis()
         ? context.otherLeader()
         : Optional.empty();

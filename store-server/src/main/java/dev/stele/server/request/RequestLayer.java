@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -43,6 +42,7 @@ public final class RequestLayer implements AutoCloseable {
   private final ScheduledThreadPoolExecutor timer =
       new ScheduledThreadPoolExecutor(1, WorkerThread.numbered("stele-leader-retry-"));
   private final LeaderRetry retry = new LeaderRetry(timer);
+  private final GcHistory gc = GcHistory.ofJvm();
   private final MemoryBudget memory;
   private final MemoryMonitor monitor;
   private final DiskSpaceGuard disks;
@@ -89,17 +89,9 @@ public final class RequestLayer implements AutoCloseable {
     reads = new ReadExecutor(context, readers, pageReaders, longReaders);
     memberReports =
         new MemberReports(context.log(), context.reports(), context.ticker(), context.meters());
-    GcHistory gc = new GcHistory(GcHistory::jvmMillis);
+
     slowCalls = new SlowCalls(context.selfId(), slow, context.meters(), gc);
     timing = new CallTiming(slow.isZero() ? null : slowCalls, tracer);
-    if (!slow.isZero()) {
-      ScheduledFuture<?> unused =
-          WorkerThread.repeat(
-              timer,
-              Duration.ZERO,
-              Duration.ofSeconds(1),
-              () -> gc.sample(context.ticker().nanos()));
-    }
   }
 
   public CallTiming timing() {
@@ -152,6 +144,7 @@ public final class RequestLayer implements AutoCloseable {
   public void sweepMemory() {
     monitor.check();
     memory.sweep();
+    gc.sampleIfDue(context.ticker().nanos());
   }
 
   public StoreQuota quota() {

@@ -70,6 +70,7 @@ public final class ConnectionLimiter {
   private final AtomicInteger beyondLimit = new AtomicInteger();
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
+  private volatile Runnable onInput = () -> {};
 
   /** The connections beyond the limit whose probation has not ended, the oldest first. */
   private final Queue<Connection> unproved = new ConcurrentLinkedQueue<>();
@@ -106,6 +107,11 @@ public final class ConnectionLimiter {
     Gauge.builder("stele.api.plaintext.connections", plaintext, AtomicInteger::get)
         .description("Open API connections without TLS")
         .register(meters);
+  }
+
+  /** Runs {@code listener}, which must not block, whenever a connection receives data. */
+  public void onInput(Runnable listener) {
+    onInput = listener;
   }
 
   /**
@@ -279,7 +285,7 @@ public final class ConnectionLimiter {
   }
 
   /** Counts the decrypted bytes of a connection, and stops reading from a slow reader. */
-  private static final class Traffic extends ChannelDuplexHandler {
+  private final class Traffic extends ChannelDuplexHandler {
     private final Connection connection;
 
     Traffic(Connection connection) {
@@ -295,6 +301,7 @@ public final class ConnectionLimiter {
     public void channelRead(ChannelHandlerContext context, Object message) {
       if (message instanceof ByteBuf bytes) {
         connection.stats().received(bytes.readableBytes());
+        onInput.run();
       }
       context.fireChannelRead(message);
     }

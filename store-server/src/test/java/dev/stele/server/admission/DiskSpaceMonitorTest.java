@@ -113,4 +113,13 @@ final class DiskSpaceMonitorTest {
     assertThat(disk.least()).isEqualTo(new FreeSpace.Least(Path.of("/proc"), 0));
     assertThat(FreeSpace.of(List.of(directory)).least().bytes()).isPositive();
   }
+
+  @Test
+  void spaceIsAmpleOnlyFarAboveTheReserveAndWhileItIsReadable() {
+    long ampleMib = DiskSpaceMonitor.AMPLE_BYTES / MIB + 125;
+    for (long mib : new long[] {ampleMib, ampleMib - 1, ampleMib, -1}) {
+      assertThat(lowAt(mib)).isFalse();
+      assertThat(watch.isAmple()).as("%d MiB", mib).isEqualTo(mib == ampleMib);
+    }
+  }
 }

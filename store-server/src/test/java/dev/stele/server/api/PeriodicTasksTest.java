@@ -20,9 +20,15 @@ final class PeriodicTasksTest {
             .every(PeriodicTasks.TICK, () -> runs.append('b'));
 
     for (int i = 0; i < 4; i++) {
-      tasks.tick();
+      tasks.tick(1);
     }
 
     assertThat(runs).hasToString("abbbab");
+
+    runs.setLength(0);
+    tasks.tick(2);
+    tasks.tick(2);
+    tasks.tick(7);
+    assertThat(runs).as("after skipped ticks").hasToString("babab");
   }
 }

@@ -191,7 +191,7 @@ final class EmbeddedNodeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"stele-health", "stele-consensus", "stele-leader-retry", "stele-flush"})
+  @ValueSource(strings = {"stele-health", "stele-consensus", "stele-lifecycle", "stele-flush"})
   void anErrorStopsTheNodeWhichCanRestart(String thread) throws Exception {
     AtomicBoolean failing = new AtomicBoolean();
     StoreConfig config = config().build();

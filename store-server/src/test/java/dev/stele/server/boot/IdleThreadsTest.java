@@ -52,6 +52,16 @@ final class IdleThreadsTest {
     }
   }
 
+  @Test
+  void aSingleNodeDoesNotPollForPeers() throws Exception {
+    try (LocalCluster cluster = LocalCluster.start(1)) {
+      cluster.awaitLeader(LIMIT);
+      List<Thread> all = threads("stele-(lifecycle|consensus-.*|membership-.*)");
+      assertThat(all).hasSize(2);
+      awaitSleep(all);
+    }
+  }
+
   /** Each thread needs one quiet interval, so an election or a garbage collection does no harm. */
   private static void awaitSleep(List<Thread> threads) {
     Map<Thread, Long> awake = waits(threads);

@@ -79,6 +79,9 @@ final class LogPurger {
 
   /** Purges what may go now that the store is durable up to {@code durable}. */
   void purge(LogPosition durable) {
+    if (durable.index() - 1 <= considered) {
+      return;
+    }
     // A relay's position is unknown, like that of a node that is down.
     long needed = holds.hasRelays() ? -1 : Math.min(durable.index(), slowestCommit());
     List<ClosedFile> files =
