@@ -9,6 +9,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.GrantedLeases.GrantedLease;
 import dev.stele.server.lease.GrantedLeases.RenewalList;
 import dev.stele.server.lease.LeaseNotes.Loss;
+import dev.stele.server.port.CommandLog.Origin;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -109,6 +110,16 @@ final class LeaderLeases {
 
   void join(Waiter waiter) {
     queues.join(waiter);
+  }
+
+  boolean isFree(String name) {
+    return queues.isFree(name);
+  }
+
+  void releasing(LeaseRef lease, Origin origin) {
+    if (leases.find(lease).isPresent()) {
+      queues.releasing(lease.name(), origin);
+    }
   }
 
   void leave(Waiter waiter) {

@@ -14,6 +14,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership;
@@ -36,6 +37,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -48,8 +50,8 @@ import org.slf4j.LoggerFactory;
  * <p>The mailbox is bounded by the sources of its events. There are at most {@link #MAX_RENEWALS}
  * pending renewals and {@link #MAX_WAITERS_ALL} pending waits, with up to three events each
  * (arrival, cancellation, end of the turn). The other events are the outcomes of the Lessor's own
- * proposals, which are also limited, and at most one for each acquisition. Changes of leases come
- * through a {@link ChangeQueue}.
+ * proposals, which are also limited, and at most one for each acquisition and release. Changes of
+ * leases come through a {@link ChangeQueue}.
  */
 public final class LeaseManager implements LeaseRequests, AutoCloseable {
   /** The maximum number of pending renewals: one per lease. */
@@ -76,10 +78,10 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   private final WorkerThread thread;
 
   /**
-   * Held while the Lessor is called: by the lease thread, and after that thread exits, by threads
-   * with late events.
+   * Held while the Lessor is called: by the lease thread, by {@link #tryHere}, and after the lease
+   * thread exits, by threads with late events.
    */
-  private final Object turn = new Object();
+  private final ReentrantLock turn = new ReentrantLock();
 
   private volatile boolean ended;
   private volatile boolean idle;
@@ -165,6 +167,46 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   @Override
+  public Optional<Turn.Yours> tryTurn(String name, Optional<SessionTag> tag, long deadlineNanos) {
+    Waiter waiter = new Waiter(name, tag, setup.ticker().nanos(), deadlineNanos);
+    tryHere(
+        () -> {
+          waiters.incrementAndGet();
+          if (!lessor.joinIfFree(waiter)) {
+            waiters.decrementAndGet();
+          }
+        });
+    return waiter.getNow(null) instanceof Turn.Yours yours ? Optional.of(yours) : Optional.empty();
+  }
+
+  @Override
+  public void releasing(LeaseRef lease, Origin origin) {
+    Runnable event = () -> lessor.releasing(lease, origin);
+    if (waiters(lease.name()) > 0 && !tryHere(event)) {
+      submit(event);
+    }
+  }
+
+  /**
+   * Runs {@code event} on this thread, unless that would block or overtake another event. This
+   * saves a handoff to the lease thread.
+   */
+  private boolean tryHere(Runnable event) {
+    if (turn.isHeldByCurrentThread() || !turn.tryLock()) {
+      return false;
+    }
+    try {
+      boolean isNext = mailbox.isEmpty() && setup.feed().isEmpty();
+      if (isNext) {
+        event.run();
+      }
+      return isNext;
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  @Override
   public OptionalLong remainingMillis(LeaseRef lease) {
     return lessor.remainingMillis(lease);
   }
@@ -220,10 +262,15 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   private long work() {
-    boolean quiet = setup.feed().isEmpty();
-    step();
-    idle = quiet && lessor.sleepIfIdle();
-    return idle ? IDLE_NANOS : lessor.restNanos();
+    turn.lock();
+    try {
+      boolean quiet = setup.feed().isEmpty();
+      step();
+      idle = quiet && lessor.sleepIfIdle();
+      return idle ? IDLE_NANOS : lessor.restNanos();
+    } finally {
+      turn.unlock();
+    }
   }
 
   private void failed(String what, Throwable cause) {
@@ -236,7 +283,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
 
   /** Handles all events so far, and lets the Lessor do what is due. */
   void step() {
-    synchronized (turn) {
+    turn.lock();
+    try {
       // Only the events that are there now, so that new ones can't delay leases that are due.
       int count = mailbox.size();
       for (int i = 0; i < count; i++) {
@@ -244,6 +292,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
       }
       drainChanges();
       lessor.tick();
+    } finally {
+      turn.unlock();
     }
   }
 
@@ -271,12 +321,15 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   private void end() {
-    synchronized (turn) {
+    turn.lock();
+    try {
       lessor.close();
       ended = true;
       for (Runnable event = mailbox.poll(); event != null; event = mailbox.poll()) {
         event.run();
       }
+    } finally {
+      turn.unlock();
     }
   }
 

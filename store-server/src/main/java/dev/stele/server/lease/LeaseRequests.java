@@ -3,6 +3,7 @@ package dev.stele.server.lease;
 
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.port.CommandLog.Origin;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -40,6 +41,17 @@ public interface LeaseRequests {
   CompletableFuture<Turn> awaitTurn(
       String name, Optional<SessionTag> tag, long waitedNanos, long deadlineNanos);
 
+  /** Takes the turn on this thread. Empty if the caller may have to {@link #awaitTurn wait}. */
+  default Optional<Turn.Yours> tryTurn(String name, Optional<SessionTag> tag, long deadlineNanos) {
+    return Optional.empty();
+  }
+
+  /**
+   * Reports that {@code origin} has queued the release of {@code lease} for the log. The next
+   * caller gets its turn now, so that the two commits overlap.
+   */
+  default void releasing(LeaseRef lease, Origin origin) {}
+
   /**
    * The time until {@code lease} expires. Empty if this node is not the leader or the lease is not
    * held.
@@ -69,13 +81,19 @@ public interface LeaseRequests {
   /** How a wait ended. */
   sealed interface Turn {
     /**
-     * It is the caller's turn: the lease is free, as far as this leader knows. Nobody else gets a
-     * turn until {@code done} runs or the deadline of the wait passes. The caller should propose
-     * the acquisition now.
+     * It is the caller's turn: the lease is free or being released, as far as this leader knows.
+     * Nobody else gets a turn until {@code done} runs or the deadline of the wait passes. The
+     * caller should propose the acquisition now.
      *
      * @param done run it once the outcome of the acquisition is known
+     * @param behind the origin of a release in flight. The acquisition must be proposed with the
+     *     same origin, which keeps it from overtaking the release
      */
-    record Yours(Runnable done) implements Turn {}
+    record Yours(Runnable done, Optional<Origin> behind) implements Turn {
+      public Yours(Runnable done) {
+        this(done, Optional.empty());
+      }
+    }
 
     /** The deadline passed first. */
     record Late() implements Turn {}

@@ -2,6 +2,7 @@
 package dev.stele.server.lease;
 
 import dev.stele.server.lease.LeaseRequests.Turn;
+import dev.stele.server.port.CommandLog.Origin;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -87,6 +88,21 @@ final class LeaseWaitQueues {
     }
   }
 
+  /** Gives the next caller its turn behind the release that {@code origin} has queued. */
+  void releasing(String name, Origin origin) {
+    WaitQueue queue = queues.get(name);
+    if (queue != null && !queue.isTaken()) {
+      queue.behind = Optional.of(origin);
+      queue.takeFirst().ifPresent(first -> give(queue, first));
+      advance(name, queue);
+    }
+  }
+
+  /** Whether a caller that joins now gets its turn at once. */
+  boolean isFree(String name) {
+    return !queues.containsKey(name) && !isHeld.test(name);
+  }
+
   /** Ends the waits and turns whose deadline has passed at {@code ticks}. */
   void scan(long ticks) {
     while (!byDeadline.isEmpty() && ticks - byDeadline.first().deadlineNanos() >= 0) {
@@ -128,6 +144,7 @@ final class LeaseWaitQueues {
       if (first.isEmpty()) {
         break;
       }
+      queue.behind = Optional.empty();
       give(queue, first.get());
     }
     if (queue.isIdle()) {
@@ -139,7 +156,7 @@ final class LeaseWaitQueues {
   private void give(WaitQueue queue, Waiter waiter) {
     queue.begin(waiter);
     Runnable done = () -> effects.later(() -> done(queue, waiter));
-    if (!effects.answer(waiter, new Turn.Yours(done))) {
+    if (!effects.answer(waiter, new Turn.Yours(done, queue.behind))) {
       queue.end(waiter);
       byDeadline.remove(waiter);
     }
@@ -168,6 +185,9 @@ final class LeaseWaitQueues {
 
     /** The callers that have a turn. If there are several, they are attempts of the same write. */
     private final Set<Waiter> turn = new LinkedHashSet<>();
+
+    /** See {@link Turn.Yours#behind}. It holds for all attempts that have the turn. */
+    private Optional<Origin> behind = Optional.empty();
 
     private volatile int length;
 

@@ -5,6 +5,7 @@ import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.LeaseRequests.Turn;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.Ticker;
@@ -69,8 +70,8 @@ import java.util.OptionalLong;
  * decides the write. Anything that a token can't guard is safe only while the holder is not paused,
  * and while its clock drifts by less than the margin.
  *
- * <p>One thread uses it, except for {@link #remainingMillis}, {@link #token}, {@link #waiters} and
- * {@link #held}.
+ * <p>One thread at a time uses it, except for {@link #remainingMillis}, {@link #token}, {@link
+ * #waiters} and {@link #held}.
  */
 public final class Lessor {
   private static final Renewal NOT_LEADER =
@@ -117,6 +118,23 @@ public final class Lessor {
     poll();
     leaderLeases.ifPresentOrElse(
         leading -> leading.join(waiter), () -> effects.answer(waiter, new Turn.Elsewhere()));
+  }
+
+  /** Gives {@code waiter} its turn if that needs no wait. Never reads the store. */
+  boolean joinIfFree(Waiter waiter) {
+    Optional<LeaderLeases> free = current().filter(leading -> leading.isFree(waiter.name()));
+    free.ifPresent(leading -> leading.join(waiter));
+    return free.isPresent();
+  }
+
+  /** See {@link LeaseRequests#releasing}. Never reads the store. */
+  void releasing(LeaseRef lease, Origin origin) {
+    current().ifPresent(leading -> leading.releasing(lease, origin));
+  }
+
+  private Optional<LeaderLeases> current() {
+    Standing standing = leadership.standing();
+    return leaderLeases.filter(leading -> standing.ready() && leading.term() == standing.term());
   }
 
   /** A caller stops waiting. */

@@ -39,6 +39,8 @@ public final class Call extends StageClock {
 
   boolean batchable;
 
+  @Nullable Runnable onQueued;
+
   /** Null unless the call is traced. */
   NodeTracer.@Nullable CallSpan span;
 
@@ -56,6 +58,13 @@ public final class Call extends StageClock {
     this.request = request;
     this.deadlineNanos = deadlineNanos;
     this.root = root == null ? this : root;
+  }
+
+  /**
+   * Runs {@code action} if this node queues the call's command for the log. Call it before routing.
+   */
+  public void onQueued(Runnable action) {
+    onQueued = action;
   }
 
   /** A part of this call with its own request, deadline and cancellation. Its time counts here. */

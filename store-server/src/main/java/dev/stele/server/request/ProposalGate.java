@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import dev.stele.server.port.CommandLog.Origin;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -16,6 +18,11 @@ public interface ProposalGate {
    */
   CompletableFuture<Permit> permit(Call call);
 
+  /** Grants the permit if that needs no wait; never blocks. */
+  default Optional<Granted> tryPermit(Call call) {
+    return Optional.empty();
+  }
+
   /** The gate's answer. */
   sealed interface Permit {}
 
@@ -23,8 +30,13 @@ public interface ProposalGate {
    * The write is proposed now.
    *
    * @param settled runs once the outcome is known, or is known to stay unknown
+   * @param behind the origin whose queued commands the write must follow, instead of its own
    */
-  record Granted(Runnable settled) implements Permit {}
+  record Granted(Runnable settled, Optional<Origin> behind) implements Permit {
+    public Granted(Runnable settled) {
+      this(settled, Optional.empty());
+    }
+  }
 
   /** The write is refused. */
   record Denied(Failure failure) implements Permit {}

@@ -19,6 +19,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.Caller;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
@@ -207,6 +208,7 @@ public final class WriteRouter {
     private final Function<Result, CallResult<R>> answer;
 
     private State state = State.CHECKING;
+    private Origin origin;
 
     /** Tells the gate that the outcome is known. Null unless it granted a permit. */
     private @Nullable Runnable settled;
@@ -228,6 +230,7 @@ public final class WriteRouter {
       this.command = command;
       this.gate = gate;
       this.answer = answer;
+      this.origin = call.source().origin();
     }
 
     void enter(State next) {
@@ -315,7 +318,8 @@ public final class WriteRouter {
       } else if (gate.isEmpty()) {
         enter(State.PROPOSING);
       } else {
-        enter(command instanceof IdempotentWrite ? State.DEDUPLICATING : State.GATED);
+        State waiting = command instanceof IdempotentWrite ? State.DEDUPLICATING : State.GATED;
+        gate.get().tryPermit(call).ifPresentOrElse(this::granted, () -> enter(waiting));
       }
     }
 
@@ -366,14 +370,19 @@ public final class WriteRouter {
       }
     }
 
+    private void granted(ProposalGate.Granted permit) {
+      settled = permit.settled();
+      origin = permit.behind().orElse(origin);
+      enter(State.PROPOSING);
+    }
+
     private void await(ProposalGate asked) {
       call.stages().enter(mayWait ? Stage.WAIT : Stage.QUEUE);
       leaderCall.then(
           asked.permit(call),
           permit -> {
             if (permit instanceof ProposalGate.Granted granted) {
-              settled = granted.settled();
-              enter(State.PROPOSING);
+              granted(granted);
             } else if (permit instanceof ProposalGate.Denied denied) {
               unreserve.run();
               leaderCall.fail(denied.failure());
@@ -403,9 +412,12 @@ public final class WriteRouter {
               ? command
               : CallerCommand.of(caller.principal(), command, context.store().meta());
       CompletableFuture<Proposal> proposal =
-          context.log().propose(sent, call.deadlineNanos(), call.source().origin(), call.stages());
+          context.log().propose(sent, call.deadlineNanos(), origin, call.stages());
       // If the caller cancels, a command that is still queued need not be proposed.
       call.cancelWith(proposal);
+      if (call.onQueued != null && !proposal.isDone()) {
+        call.onQueued.run();
+      }
       leaderCall.then(proposal, this::proposed);
       Runnable release = settled;
       if (release != null) {

@@ -22,6 +22,7 @@ import dev.stele.server.lease.LeaseRequests.Turn.Yours;
 import dev.stele.server.lease.Renewal.Lost;
 import dev.stele.server.lease.Renewal.NotConfirmed;
 import dev.stele.server.lease.Renewal.Renewed;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
@@ -35,6 +36,9 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The manager with a store and a core of its own. */
 final class LeaseManagerTest {
@@ -140,6 +144,69 @@ final class LeaseManagerTest {
     assertThat(second.join()).isInstanceOf(Yours.class);
     assertThat(node.count("stele.leases.lost", "reason", "RELEASED")).isEqualTo(2);
     assertThat(node.gauge("stele.lease.waiters")).isZero();
+  }
+
+  private enum Obstacle {
+    NONE,
+    HELD,
+    TURN_TAKEN,
+    EARLIER_WAITER,
+    FOLLOWER
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aTurnIsImmediateOnlyIfNobodyIsAhead(Obstacle obstacle) {
+    for (boolean handled : new boolean[] {false, true}) {
+      String name = "handled-" + handled;
+      settle();
+      switch (obstacle) {
+        case NONE -> {}
+        case HELD -> node.acquire(name, 10_000);
+        case TURN_TAKEN -> assertThat(tryTurn(name)).isPresent();
+        case EARLIER_WAITER -> assertThat(waitFor(name)).isNotDone();
+        case FOLLOWER -> node.leads = false;
+      }
+      if (handled) {
+        settle();
+      }
+      assertThat(tryTurn(name).isPresent()).as(name).isEqualTo(obstacle == Obstacle.NONE);
+    }
+    assertThat(node.gauge("stele.lease.waiters")).isZero();
+  }
+
+  private Optional<Yours> tryTurn(String name) {
+    return manager.tryTurn(name, Optional.empty(), ticker.in(60_000));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true,true", "true,false", "false,false"})
+  void onlyTheNextWaiterFollowsAQueuedRelease(boolean released, boolean acquired) {
+    Origin holder = new Origin("holder");
+    LeaseRef lease = node.acquire("a", 10_000);
+    CompletableFuture<Turn> first = waitFor("a");
+    CompletableFuture<Turn> second = waitFor("a");
+    settle();
+    manager.releasing(new LeaseRef("a", lease.token() + 1), holder);
+    settle();
+    assertThat(first).as("after a release with a wrong token").isNotDone();
+
+    manager.releasing(lease, holder);
+    manager.releasing(lease, holder);
+    Yours turn = (Yours) first.getNow(null);
+    assertThat(turn.behind()).contains(holder);
+    if (released) {
+      node.decide(new ReleaseLease(lease));
+    }
+    settle();
+    assertThat(second).isNotDone();
+
+    if (acquired) {
+      node.acquire("a", 10_000);
+    }
+    turn.done().run();
+    settle();
+    assertThat(second.isDone()).isEqualTo(released && !acquired);
   }
 
   @Test

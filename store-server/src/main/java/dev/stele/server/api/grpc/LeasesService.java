@@ -22,6 +22,7 @@ import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
+import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
 import dev.stele.server.core.kind.LeaseRecord;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Leases;
@@ -106,9 +107,11 @@ public final class LeasesService {
   public CompletableFuture<CallResult<ReleaseLeaseResponse>> release(
       Call call, ReleaseLeaseRequest request) {
     headers.check(request.getHeader());
+    ReleaseLease command = LeaseParser.release(request);
+    call.onQueued(() -> leases.releasing(command.lease(), call.source().origin()));
     return writes.write(
         call,
-        SessionParser.once(request.getHeader(), LeaseParser.release(request)),
+        SessionParser.once(request.getHeader(), command),
         ResponseMessages.answer(
             LeaseEnded.class,
             (ended, duplicate) ->
@@ -293,6 +296,13 @@ public final class LeasesService {
       }
 
       @Override
+      public Optional<Granted> tryPermit(Call call) {
+        return leases
+            .tryTurn(acquire.command().name(), acquire.tag(), endNanos(call))
+            .map(this::granted);
+      }
+
+      @Override
       public CompletableFuture<Permit> permit(Call call) {
         if (attempt.filter(deciding::contains).isPresent()) {
           // A retry of a write in flight. The log gives both the same response.
@@ -337,8 +347,7 @@ public final class LeasesService {
 
       private Permit permit(LeaseRequests.Turn turn) {
         if (turn instanceof LeaseRequests.Turn.Yours yours) {
-          attempt.ifPresent(deciding::add);
-          return new Granted(() -> decided(yours.done()));
+          return granted(yours);
         }
         if (turn instanceof LeaseRequests.Turn.Full) {
           return new Denied(
@@ -357,6 +366,11 @@ public final class LeasesService {
         return turn instanceof LeaseRequests.Turn.Elsewhere
             ? new Elsewhere("this node is no longer the leader, or is not ready yet")
             : new Granted(() -> {});
+      }
+
+      private Granted granted(LeaseRequests.Turn.Yours turn) {
+        attempt.ifPresent(deciding::add);
+        return new Granted(() -> decided(turn.done()), turn.behind());
       }
 
       private void decided(Runnable done) {
