@@ -71,6 +71,8 @@ final class Supervisor implements FaultPolicy, Thread.UncaughtExceptionHandler {
    */
   void start(NodeThreads threads, Runnable stopNode) {
     reserve = new byte[RESERVE_BYTES];
+    // Resolving a class allocates, even for a catch clause.
+    Class<?>[] unused = {Error.class, OutOfMemoryError.class, InterruptedException.class};
     threads.newThread("stele-supervisor-" + nodeId, () -> run(stopNode)).start();
   }
 
