@@ -22,6 +22,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.BlockingClientCall;
 import io.grpc.stub.ClientCalls;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -47,10 +48,23 @@ final class DifferentialRun {
           LeaseGrpc.getLeaseTimeToLiveMethod(),
           LeaseGrpc.getLeaseLeasesMethod());
 
+  /** Stele may or may not have executed the request, and etcd has not received it. */
+  static final class UnknownOutcome extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    final transient Message request;
+
+    UnknownOutcome(Message request, String error) {
+      super(error + ": " + excerpt(shown(request), 0));
+      this.request = request;
+    }
+  }
+
+  final RevisionMap revisions = new RevisionMap();
+
   private final EtcdStubs etcd;
   private final List<EtcdStubs> nodes;
   private final long seed;
-  private final RevisionMap revisions = new RevisionMap();
 
   /** How often each type of response and each error was compared. */
   private final SortedMap<String, Integer> seen = new TreeMap<>();
@@ -70,23 +84,60 @@ final class DifferentialRun {
   /** Returns how often each type of response and each error was compared. */
   SortedMap<String, Integer> run(int requests) throws Exception {
     RandomRequests random = new RandomRequests(seed, revisions::current);
-    for (number = 0; number < requests; number++) {
+    while (number < requests) {
       if (number % REQUESTS_PER_NODE == 0) {
-        stele = nodes.get(number / REQUESTS_PER_NODE % nodes.size());
+        use(number / REQUESTS_PER_NODE % nodes.size());
         compare(EtcdStubs.get("\0").setRangeEnd(RandomRequests.TO_THE_END).build());
       }
-      Message request = random.next();
-      if (request instanceof WatchCreateRequest watch) {
-        compareWatch(watch);
-      } else {
-        compare(request);
-      }
+      send(random.next());
     }
     return seen;
   }
 
+  /** Selects the node that receives the next requests. */
+  void use(int node) {
+    stele = nodes.get(node);
+  }
+
+  void send(Message request) throws Exception {
+    if (request instanceof WatchCreateRequest watch) {
+      compareWatch(watch);
+    } else {
+      compare(request);
+    }
+    number++;
+  }
+
+  /**
+   * Completes a request whose response was lost. There is no other writer, so the request has taken
+   * effect exactly if Stele's revision has grown. Later reads and watches compare that effect.
+   *
+   * @param steleNow from a linearizable read in a later term
+   * @return whether it had taken effect
+   */
+  boolean resolve(Message request, long steleNow) {
+    assertThat(steleNow)
+        .as("the revision after a fault")
+        .isBetween(steleRevision, steleRevision + 1);
+    if (steleNow == steleRevision) {
+      compare(request);
+      return false;
+    }
+    Object theirs = call(etcd, request);
+    assertThat(theirs)
+        .as("etcd's response to a write that Stele applied")
+        .isInstanceOf(Message.class);
+    revisions.learn(Canonical.header((Message) theirs).getRevision(), steleNow);
+    steleRevision = steleNow;
+    return true;
+  }
+
   private void compare(Message request) {
     Object actual = call(stele, revisions.requestForStele(request, steleRevision));
+    if (actual instanceof String error
+        && (error.startsWith("UNAVAILABLE") || error.equals("UNKNOWN channel closed"))) {
+      throw new UnknownOutcome(request, error);
+    }
     if (isKnownDifference(request, actual)) {
       return;
     }
@@ -132,6 +183,9 @@ final class DifferentialRun {
 
   private void agree(Message request, Object actual, Object expected) {
     if (!actual.equals(expected)) {
+      String theirs = shown(expected);
+      String ours = shown(actual);
+      int difference = Arrays.mismatch(theirs.toCharArray(), ours.toCharArray());
       throw new AssertionError(
           "request "
               + number
@@ -140,16 +194,22 @@ final class DifferentialRun {
               + ", at revision "
               + revisions.current()
               + ": "
-              + shown(request)
+              + excerpt(shown(request), 0)
               + "\netcd:  "
-              + shown(expected)
-              + "\nStele: "
-              + shown(actual));
+              + excerpt(theirs, difference)
+              + "\nn"
+              + nodes.indexOf(stele)
+              + ":    "
+              + excerpt(ours, difference));
     }
     seen.merge(
         expected instanceof Message ? expected.getClass().getSimpleName() : expected.toString(),
         1,
         Integer::sum);
+  }
+
+  private static String excerpt(String text, int around) {
+    return text.substring(Math.max(0, around - 2_000), Math.min(text.length(), around + 4_000));
   }
 
   private static String shown(Object value) {

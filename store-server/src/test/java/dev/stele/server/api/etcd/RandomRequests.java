@@ -25,7 +25,7 @@ import java.util.Random;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
-/** Random requests on a few keys and leases. Some are invalid. Revisions are etcd's. */
+/** Random requests on a fixed set of keys and leases. Some are invalid. Revisions are etcd's. */
 final class RandomRequests {
   /** Around each boundary of the key encoding, and prefixes of each other. */
   private static final List<ByteString> KEYS =
@@ -58,6 +58,16 @@ final class RandomRequests {
           .map(key -> ByteString.copyFrom(key, StandardCharsets.ISO_8859_1))
           .toList();
 
+  /** In order. Those that differ in trailing zero bytes resemble the slots of retained rows. */
+  static final List<ByteString> MANY_KEYS =
+      Stream.of("", "/registry/", "k\0", "long/" + "a".repeat(1_200), "p q!", "u/", "\376")
+          .map(prefix -> ByteString.copyFrom(prefix, StandardCharsets.ISO_8859_1))
+          .flatMap(prefix -> KEYS.stream().map(prefix::concat))
+          .flatMap(key -> Stream.of(key, key.concat(EtcdStubs.text("\0"))))
+          .distinct()
+          .sorted(ByteString.unsignedLexicographicalComparator())
+          .toList();
+
   static final ByteString TO_THE_END = ByteString.copyFrom(new byte[1]);
 
   private static final List<Long> LEASES = List.of(1L, 2L, Long.MAX_VALUE, -5L);
@@ -67,16 +77,59 @@ final class RandomRequests {
 
   private final Random random;
   private final LongSupplier revision;
+  private final boolean isLarge;
+  private List<ByteString> keys = KEYS;
 
   /**
    * @param revision etcd's current one
    */
   RandomRequests(long seed, LongSupplier revision) {
+    this(seed, revision, false);
+  }
+
+  private RandomRequests(long seed, LongSupplier revision, boolean isLarge) {
+    this.isLarge = isLarge;
     this.random = new Random(seed);
     this.revision = revision;
   }
 
+  /**
+   * Requests on {@link #MANY_KEYS}, with values of all sizes. Each touches only neighboring keys,
+   * and none compacts, so that keys and history can grow old.
+   */
+  static RandomRequests onLargeStore(long seed, LongSupplier revision) {
+    return new RandomRequests(seed, revision, true);
+  }
+
+  /** A value that does not compress. */
+  ByteString bytes(int size) {
+    byte[] bytes = new byte[size];
+    random.nextBytes(bytes);
+    return ByteString.copyFrom(bytes);
+  }
+
+  /** A value whose size is near a power of two, where encodings and buffers have their limits. */
+  ByteString bytesUpTo(int exponent) {
+    return bytes(Math.max(0, (1 << random.nextInt(4, exponent + 1)) + random.nextInt(-40, 4)));
+  }
+
+  Message nextWrite() {
+    return Stream.generate(this::next)
+        .filter(
+            it ->
+                it instanceof PutRequest
+                    || it instanceof DeleteRangeRequest
+                    || it instanceof TxnRequest)
+        .findFirst()
+        .orElseThrow();
+  }
+
   Message next() {
+    if (isLarge) {
+      // As the end of a range, the first key would mean all keys.
+      int first = random.nextInt(1, MANY_KEYS.size() - KEYS.size() + 1);
+      keys = MANY_KEYS.subList(first, first + KEYS.size());
+    }
     int percent = random.nextInt(100);
     if (percent < 25) {
       return range();
@@ -86,7 +139,7 @@ final class RandomRequests {
       return delete();
     } else if (percent < 86) {
       return txn(0);
-    } else if (percent < 88) {
+    } else if (percent < 88 && !isLarge) {
       return CompactionRequest.newBuilder().setRevision(revision()).build();
     }
     return percent < 98 ? lease() : watch();
@@ -101,25 +154,31 @@ final class RandomRequests {
   }
 
   private ByteString key() {
-    return oneIn(150) ? ByteString.EMPTY : any(KEYS);
+    return oneIn(150) ? ByteString.EMPTY : any(keys);
   }
 
   private ByteString rangeEnd() {
-    return oneIn(3) ? TO_THE_END : any(KEYS);
+    return oneIn(3) && !isLarge ? TO_THE_END : any(keys);
   }
 
   private ByteString value() {
+    if (isLarge && oneIn(2)) {
+      return bytesUpTo(16);
+    }
     if (oneIn(60)) {
       // Together, a few of these exceed one piece of a response.
       return EtcdStubs.text(
           Character.toString('a' + random.nextInt(3)).repeat(1 + random.nextInt(400_000)));
     }
-    return oneIn(3) ? any(KEYS) : EtcdStubs.text(any(List.of("", "x", "y")));
+    return oneIn(3) ? any(keys) : EtcdStubs.text(any(List.of("", "x", "y")));
   }
 
   /** Mostly recent; sometimes long past, in the future or negative. */
   private long revision() {
     long now = revision.getAsLong();
+    if (isLarge && oneIn(2)) {
+      return 1 + random.nextLong(now);
+    }
     return switch (random.nextInt(20)) {
       case 0 -> -1;
       case 1 -> now + 1 + random.nextInt(2);
@@ -206,7 +265,7 @@ final class RandomRequests {
     int target = random.nextInt(5);
     Compare.Builder compare =
         Compare.newBuilder()
-            .setKey(any(KEYS))
+            .setKey(any(keys))
             .setRangeEnd(oneIn(4) ? rangeEnd() : ByteString.EMPTY)
             .setResultValue(random.nextInt(4))
             .setTargetValue(target);
@@ -241,7 +300,7 @@ final class RandomRequests {
   private WatchCreateRequest watch() {
     WatchCreateRequest.Builder watch =
         WatchCreateRequest.newBuilder()
-            .setKey(any(KEYS))
+            .setKey(any(keys))
             .setRangeEnd(oneIn(4) ? ByteString.EMPTY : rangeEnd())
             .setStartRevision(Math.max(0, Math.min(revision.getAsLong(), revision())))
             .setPrevKv(oneIn(2))

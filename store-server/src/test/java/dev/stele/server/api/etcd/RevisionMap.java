@@ -22,6 +22,10 @@ final class RevisionMap {
     return toStele.lastKey();
   }
 
+  long inStele(long etcd) {
+    return toStele.get(etcd);
+  }
+
   /** Notes the headers of the two responses to one request. */
   void learn(long etcd, long stele) {
     if (etcd > current()) {
