@@ -48,6 +48,13 @@ final class Advice {
     if (reason == Reason.FORBIDDEN && message.startsWith("anonymous ")) {
       return Optional.of(step(Reason.UNAUTHENTICATED));
     }
+    if (reason == Reason.UNAUTHENTICATED
+        && message.contains("accepts TLS only")
+        && arguments.stream().anyMatch(word -> word.startsWith("--endpoints"))) {
+      return Optional.of(
+          step(reason)
+              + " With --endpoints, a context's files apply only if you pass --context NAME.");
+    }
     if (reason == Reason.COMPACTED
         && (arguments.contains("diff") || arguments.contains("revert"))) {
       return Optional.of("Choose a later revision or time, or a backup with --from SNAPSHOT.");

@@ -5,6 +5,7 @@ import static dev.stele.cli.Contexts.VARIABLE;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,7 +41,9 @@ public record Target(
 
   private static Target of(
       Terminal terminal, @Nullable String endpoints, @Nullable String context) {
-    Require.notBoth("--context", "--endpoints", endpoints != null && context != null);
+    if (endpoints != null && context != null) {
+      return named(terminal, context, "--context").only(endpoints);
+    }
     if (endpoints != null) {
       return new Target(endpoints, null, "--endpoints", Optional.empty());
     }
@@ -68,6 +71,27 @@ public record Target(
             current,
             "'stele context use'",
             contexts.tls(current));
+  }
+
+  /** Each endpoint. */
+  public List<String> nodes() {
+    return Stream.of(endpoints.split(",", -1))
+        .map(String::strip)
+        .filter(node -> !node.isEmpty())
+        .toList();
+  }
+
+  /** The same cluster and credentials, at some of its endpoints. */
+  public Target only(String some) {
+    Target part = new Target(some, context, origin, tls);
+    if (!nodes().containsAll(part.nodes())) {
+      throw CliException.badInput(
+          "--endpoints",
+          "must be among the context's endpoints ("
+              + endpoints
+              + "). For another node, replace --context with --ca and --cert or --token-file");
+    }
+    return part;
   }
 
   /** The variable that overrides the current context; null if none is set. */

@@ -43,6 +43,7 @@ final class AdviceTest {
           get a/b|FORBIDDEN|alice is denied|stele auth allow|stele auth grant
           get a/b|FORBIDDEN|anonymous may not read|--token-file|stele auth grant
           get a/b|FORBIDDEN|alice may not read|stele auth grant|stele auth allow
+          hash --endpoints a:1|UNAUTHENTICATED|this node accepts TLS only|--context NAME|grant
           get a/b|NO_QUORUM|no leader|stele get KEY --local|STELE_ENDPOINTS
           get a/b --local|NO_QUORUM|unreachable|STELE_ENDPOINTS|stele get
           cluster status|NO_QUORUM|unreachable|STELE_ENDPOINTS|stele cluster

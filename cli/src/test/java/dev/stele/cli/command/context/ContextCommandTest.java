@@ -170,4 +170,13 @@ final class ContextCommandTest {
     assertThat(result.code()).isEqualTo(2);
     return result.err();
   }
+
+  @Test
+  void endpointsSelectAmongAContextsNodes() {
+    ok("context", "add", "prod", "--endpoints", "a:1,b:2");
+
+    assertThat(endpoints("--context", "prod", "--endpoints", "b:2")).startsWith("b:2 ");
+    assertThat(refused("get", "a/b", "--context", "prod", "--endpoints", "b:2,c:3"))
+        .contains("(a:1,b:2)", "--ca");
+  }
 }
