@@ -5,16 +5,22 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.StoreOptions;
+import dev.stele.cli.Target;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.ResponseInfo;
 import dev.stele.client.StoreClient;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 
@@ -23,7 +29,7 @@ import picocli.CommandLine.Command;
     name = "status",
     header = "Show the leader and the state of each node.",
     description = {
-      "The first reachable node responds, even without a quorum. An unreachable"
+      "The first reachable node with data responds, even without a quorum. An unreachable"
           + " node is shown as unhealthy, with the cause.",
       "Each hash is of that node's current state, so nodes at different log indexes"
           + " differ. 'stele hash' compares them at one index.",
@@ -31,11 +37,57 @@ import picocli.CommandLine.Command;
     },
     footer = {"  stele cluster status", "  stele cluster status -o json | jq -r .leader"})
 public final class StatusCommand extends StoreCommand {
+  private List<Supplier<StoreClient>> eachNode = List.of();
+
+  @Override
+  protected StoreClient open(StoreOptions options) {
+    Target target = options.reusableTarget(terminal());
+    eachNode =
+        target.nodes().stream()
+            .<Supplier<StoreClient>>map(node -> () -> options.open(terminal(), target.only(node)))
+            .toList();
+    return options.open(terminal(), target);
+  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    ClusterStatus status = await(client.cluster().status());
+    ClusterStatus first = await(client.cluster().status());
+    ClusterStatus status =
+        hasData(first) || eachNode.size() == 1 ? first : fromNodeWithData().orElse(first);
+    if (!hasData(status)) {
+      warnInText(
+          "node "
+              + status.info().member()
+              + " knows no cluster yet. Other nodes may have data: see 'stele doctor'");
+    }
     return show(json(status), () -> printTable(status));
+  }
+
+  private static boolean hasData(ClusterStatus status) {
+    return !status.info().clusterId().isEmpty();
+  }
+
+  /** A node that has lost its disk lists only itself, at revision 0, as if everything were gone. */
+  private Optional<ClusterStatus> fromNodeWithData() {
+    List<StoreClient> clients = new ArrayList<>();
+    try {
+      eachNode.forEach(node -> clients.add(node.get()));
+      // All at once, so that nodes that are down share one timeout.
+      List<CompletableFuture<Optional<ClusterStatus>>> responses =
+          clients.stream()
+              .map(
+                  node ->
+                      node.cluster()
+                          .status()
+                          .handle((status, failure) -> Optional.ofNullable(status)))
+              .toList();
+      return responses.stream()
+          .flatMap(response -> response.join().stream())
+          .filter(StatusCommand::hasData)
+          .findFirst();
+    } finally {
+      clients.forEach(StoreClient::close);
+    }
   }
 
   private ObjectNode json(ClusterStatus status) {

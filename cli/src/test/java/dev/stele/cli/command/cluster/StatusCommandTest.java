@@ -89,4 +89,21 @@ final class StatusCommandTest {
     cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), lost));
     assertThat(cli.run("cluster", "status", "-o", "json").out()).contains("\"leader\":null");
   }
+
+  @Test
+  void aNodeWithoutDataDoesNotHideASurvivor() {
+    ClusterStatus empty =
+        new ClusterStatus(
+            0, 0, List.of(), new ResponseInfo("", 0, "n2", "", "", 0, 0, 0, Duration.ZERO));
+    cli.store.answer(empty);
+    cli.store.answer(empty);
+    cli.store.fail(new IllegalStateException("down"));
+    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), ScriptedStore.info()));
+    assertThat(cli.run("cluster", "status", "--endpoints=a:1,b:1,c:1").out())
+        .startsWith("cluster c-1");
+
+    cli.store.answer(empty);
+    assertThat(cli.run("cluster", "status", "--endpoints=a:1").err())
+        .contains("n2 knows no cluster");
+  }
 }
