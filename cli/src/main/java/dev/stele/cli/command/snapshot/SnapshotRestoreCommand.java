@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -216,8 +217,18 @@ public final class SnapshotRestoreCommand extends OutputCommand {
         + (ids.size() == 1
             ? "This node will be a cluster by itself. If it should have peers, list them in"
                 + " cluster.nodes before you start it."
-            : "Stop the other nodes, and restore the same file with the same voters there. Then"
+            : addresses(node)
+                + System.lineSeparator()
+                + "Stop the other nodes, and restore the same file with the same voters there. Then"
                 + " start them all.");
+  }
+
+  /** A running cluster follows a node that moves, so cluster.nodes can be stale unnoticed. */
+  private static String addresses(StoreConfig node) {
+    return node.cluster().nodes().stream()
+        .map(each -> each.id() + " " + each.api() + " " + each.raft())
+        .sorted()
+        .collect(Collectors.joining(", ", "addresses, which must be current: ", ""));
   }
 
   static String beginning(Restored restored) {

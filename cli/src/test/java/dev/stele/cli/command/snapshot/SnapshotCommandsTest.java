@@ -192,4 +192,28 @@ final class SnapshotCommandsTest {
             next,
             ScriptedStore.info()));
   }
+
+  @Test
+  void restoreShowsTheAddressesThatTheNewClusterWillUse() throws IOException {
+    SnapshotHeader header =
+        new SnapshotHeader("c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2);
+    try (OutputStream out = Files.newOutputStream(file);
+        SnapshotWriter writer = new SnapshotWriter(out, header)) {
+      assertThat(writer.finish().facts()).isZero();
+    }
+    cli.stdin(
+        """
+        node: { id: n0 }
+        cluster:
+          nodes:
+            - { id: n1, api: "127.0.0.1:7410", raft: "127.0.0.1:7411" }
+            - { id: n0, api: "127.0.0.1:7400", raft: "127.0.0.1:7401" }
+        """);
+
+    Result restored = cli.run("snapshot", "restore", "a.snapshot", "--data=data", "--config=-");
+
+    assertThat(restored.out())
+        .as(restored.err())
+        .contains("n0 127.0.0.1:7400 127.0.0.1:7401, n1 127.0.0.1:7410 127.0.0.1:7411");
+  }
 }

@@ -240,7 +240,7 @@ public sealed interface State {
     @Override
     public Optional<String> obstacle() {
       return Optional.of(
-          "the restored cluster is still being formed, which needs a quorum of the restored nodes");
+          "the restored cluster is still being formed, which needs a quorum of the restored nodes. If they are running, correct the addresses in their cluster.nodes and restart them");
     }
   }
 
