@@ -3,6 +3,7 @@ package dev.stele.cli.command.fact;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
@@ -63,7 +64,7 @@ public final class ListCommand extends StoreCommand {
 
   @Option(
       names = "--value",
-      description = "Show values in the table, instead of wrappers with base64.")
+      description = "Show plain keys and values, instead of wrappers with base64.")
   private boolean value;
 
   @Option(
@@ -92,7 +93,6 @@ public final class ListCommand extends StoreCommand {
   @Override
   protected void prepare() {
     Require.atLeast("--limit", limit, 1);
-    Require.notBoth("--value", "-o json", value && isJson());
     filters = where.stream().map(FieldFilter::parse).toList();
     unseen.addAll(filters);
   }
@@ -153,7 +153,7 @@ public final class ListCommand extends StoreCommand {
     if (isJson()) {
       boolean first = shown == 0;
       for (Fact<byte[]> fact : facts) {
-        terminal().out().print((first ? "" : ",") + Json.write(json.fact(fact, !keysOnly)));
+        terminal().out().print((first ? "" : ",") + Json.write(document(fact, json)));
         first = false;
       }
       return;
@@ -172,6 +172,15 @@ public final class ListCommand extends StoreCommand {
     if (!facts.isEmpty()) {
       print(keysOnly ? table.without("BODY") : table);
     }
+  }
+
+  /** A value is not named body, because 'stele import' could not tell text from a JSON string. */
+  private ObjectNode document(Fact<byte[]> fact, FactJson json) {
+    if (!value) {
+      return json.fact(fact, !keysOnly);
+    }
+    ObjectNode plain = json.fact(fact, false).put("key", etcd.prefix(prefix).shown(fact.key()));
+    return keysOnly ? plain : plain.set("value", FactValues.shown(fact));
   }
 
   private void end(Page<byte[]> page, boolean more) {

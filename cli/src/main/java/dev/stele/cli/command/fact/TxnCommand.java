@@ -15,6 +15,7 @@ import dev.stele.cli.command.Inputs;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
 import dev.stele.client.Fact;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -103,7 +105,7 @@ public final class TxnCommand extends StoreCommand {
     List<String> ofElse = PermissionEdits.warnings(client, txn.orElse());
     // Either branch may run, so --strict needs both to be free of warnings.
     access.check(ofThen.isEmpty() ? ofElse : ofThen);
-    TxnResult result = await(new TxnRun(client.facts(), txn).run());
+    TxnResult result = await(new TxnRun(client.facts(), txn, this::warnInText).run());
     access.check(result.succeeded() ? ofThen : ofElse);
     ObjectNode document = new FactJson(new BodyViews(client)).txn(result, withBodies(result));
     access.report(terminal(), document);
@@ -271,9 +273,11 @@ public final class TxnCommand extends StoreCommand {
     private final TxnFile txn;
     private final List<Compare> bodies;
     private final List<Compare> others;
+    private final Consumer<String> warnings;
 
-    TxnRun(Facts facts, TxnFile txn) {
+    TxnRun(Facts facts, TxnFile txn, Consumer<String> warnings) {
       this.facts = facts;
+      this.warnings = warnings;
       this.txn = txn;
       this.bodies = txn.compares().stream().filter(TxnRun::isOfBodies).toList();
       this.others = txn.compares().stream().filter(compare -> !isOfBodies(compare)).toList();
@@ -316,11 +320,26 @@ public final class TxnCommand extends StoreCommand {
                     fact.isPresent()
                         && BodyFormat.isSame(
                             BodyFormat.kindOf(compare.key().text()), fact.get().body(), wanted);
+                fact.ifPresent(found -> warnIfOnlyQuotesDiffer(found, wanted));
                 long revision = fact.map(Fact::modRevision).orElse(0L);
                 return new BodyCheck(
                     same == (compare.relation() == Relation.EQUAL),
                     Compare.modRevision(compare.key(), Relation.EQUAL, revision));
               });
+    }
+
+    /** After 'put KEY hello', the body "hello" looks equal, but has quotes. */
+    private void warnIfOnlyQuotesDiffer(Fact<byte[]> fact, byte[] wanted) {
+      String key = fact.key().text();
+      Optional<String> text = FactValues.json(wanted).map(JsonNode::textValue);
+      if (text.isPresent() && text.equals(FactValues.text(fact.body()))) {
+        warnings.accept(
+            Printable.of(
+                "the value of %s is not a JSON string; to match it, write \"body\": %s"
+                    .formatted(
+                        KeyText.shown(key),
+                        Json.write(BodyFormat.decode(BodyFormat.kindOf(key), fact.body())))));
+      }
     }
 
     /** Empty when a fact has changed since it was read. */

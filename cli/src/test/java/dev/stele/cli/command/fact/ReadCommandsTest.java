@@ -246,4 +246,16 @@ final class ReadCommandsTest {
   private static Page<byte[]> page(List<Fact<byte[]>> facts, Optional<PageToken> next) {
     return new Page<>(7, facts, next, ScriptedStore.info());
   }
+
+  @Test
+  void valuesAreListedAsJsonUnderThePlainKey() {
+    cli.store.answer(
+        page(
+            List.of(ScriptedStore.fact("stele-etcd/=/=app/=t", new byte[] {'h', 'i'})),
+            Optional.empty()));
+
+    assertThat(cli.run("list", "/app/", "--value", "-o", "json").out())
+        .contains("\"key\":\"/app/t\"", "\"value\":\"hi\"")
+        .doesNotContain("body");
+  }
 }

@@ -22,6 +22,7 @@ import dev.stele.proto.v1.DesiredState;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -227,5 +228,22 @@ final class TxnCommandTest {
     String help = cli.run("txn", "--help").out();
     String example = help.substring(help.indexOf("<<'END'") + 7, help.lastIndexOf("END"));
     assertThat(TxnFile.parse(example).then()).hasSize(2);
+  }
+
+  @Test
+  void aStringComparedWithPlainTextNamesTheBodyThatMatches() {
+    var fact = ScriptedStore.fact("stele-etcd/=/=t", "hello".getBytes(StandardCharsets.UTF_8));
+    Function<String, Result> compare =
+        body -> {
+          cli.store.answer(new Got<>(Optional.of(fact), ScriptedStore.info()));
+          cli.store.answer(new TxnResult(8, true, List.of(), false, ScriptedStore.info()));
+          return cli.stdin("{\"compares\":[{\"key\":\"/t\",\"body\":" + body + "}]}")
+              .run("txn", "--file", "-");
+        };
+    String matching = "{\"base64\":\"aGVsbG8=\"}";
+
+    assertThat(compare.apply("\"hello\"").err()).contains("/t is not a JSON string", matching);
+    assertThat(compare.apply("\"other\"").err()).isEmpty();
+    assertThat(compare.apply(matching).out()).contains("the compares held");
   }
 }
