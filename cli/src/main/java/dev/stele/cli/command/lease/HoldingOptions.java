@@ -28,7 +28,7 @@ final class HoldingOptions {
       names = "--wait",
       paramLabel = "DURATION",
       defaultValue = "0s",
-      description = "How long to queue for the lease if it is held (default: do not wait).")
+      description = "How long to queue for a held lease (default: 0s; 24h for 'stele lock').")
   private Duration wait = Duration.ZERO;
 
   @Option(
