@@ -118,7 +118,7 @@ final class LeaderLeases {
 
   void releasing(LeaseRef lease, Origin origin) {
     if (leases.find(lease).isPresent()) {
-      queues.releasing(lease.name(), origin);
+      queues.releasing(lease, origin);
     }
   }
 

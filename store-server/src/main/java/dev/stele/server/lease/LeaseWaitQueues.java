@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
+import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.lease.LeaseRequests.Turn;
 import dev.stele.server.port.CommandLog.Origin;
 import java.util.Comparator;
@@ -88,13 +89,17 @@ final class LeaseWaitQueues {
     }
   }
 
-  /** Gives the next caller its turn behind the release that {@code origin} has queued. */
-  void releasing(String name, Origin origin) {
-    WaitQueue queue = queues.get(name);
-    if (queue != null && !queue.isTaken()) {
+  /**
+   * Gives the next caller its turn behind the release that {@code origin} has queued. Only once per
+   * token: each retry of a rejected release would end another caller's wait.
+   */
+  void releasing(LeaseRef lease, Origin origin) {
+    WaitQueue queue = queues.get(lease.name());
+    if (queue != null && !queue.isTaken() && queue.releasedToken != lease.token()) {
+      queue.releasedToken = lease.token();
       queue.behind = Optional.of(origin);
       queue.takeFirst().ifPresent(first -> give(queue, first));
-      advance(name, queue);
+      advance(lease.name(), queue);
     }
   }
 
@@ -189,6 +194,7 @@ final class LeaseWaitQueues {
     /** See {@link Turn.Yours#behind}. It holds for all attempts that have the turn. */
     private Optional<Origin> behind = Optional.empty();
 
+    private long releasedToken;
     private volatile int length;
 
     /** The number of waiting callers. Any thread. */

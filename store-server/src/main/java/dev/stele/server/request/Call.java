@@ -61,7 +61,8 @@ public final class Call extends StageClock {
   }
 
   /**
-   * Runs {@code action} if this node queues the call's command for the log. Call it before routing.
+   * Runs {@code action} if this node admits the call's command and queues it for the log. The
+   * command then stays queued even if the call is cancelled. Call it before routing.
    */
   public void onQueued(Runnable action) {
     onQueued = action;

@@ -216,6 +216,9 @@ public final class WriteRouter {
     /** Whether the caller was charged for it. A check may be repeated. */
     private boolean charged;
 
+    /** Whether the check failed, so that it is proposed only for its session's stored response. */
+    private boolean replaysOnly;
+
     /** Frees its place in the caller's lease quota, before a refusal lets the caller try again. */
     private Runnable unreserve = () -> {};
 
@@ -306,6 +309,7 @@ public final class WriteRouter {
     }
 
     private void checked(Verdict verdict) {
+      replaysOnly = verdict instanceof Verdict.Refused;
       if (verdict instanceof Verdict.OverBudget over) {
         unreserve.run();
         leaderCall.fail(
@@ -413,10 +417,11 @@ public final class WriteRouter {
               : CallerCommand.of(caller.principal(), command, context.store().meta());
       CompletableFuture<Proposal> proposal =
           context.log().propose(sent, call.deadlineNanos(), origin, call.stages());
-      // If the caller cancels, a command that is still queued need not be proposed.
-      call.cancelWith(proposal);
-      if (call.onQueued != null && !proposal.isDone()) {
+      if (call.onQueued != null && !replaysOnly && !proposal.isDone()) {
         call.onQueued.run();
+      } else {
+        // If the caller cancels, a command that is still queued need not be proposed.
+        call.cancelWith(proposal);
       }
       leaderCall.then(proposal, this::proposed);
       Runnable release = settled;

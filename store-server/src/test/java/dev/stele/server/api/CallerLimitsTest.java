@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.LeasesGrpc;
+import dev.stele.proto.v1.ReleaseLeaseRequest;
 import dev.stele.proto.v1.WatchProblem;
 import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.server.TestTls;
@@ -28,6 +29,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -141,6 +143,27 @@ final class CallerLimitsTest {
       call.cancel(1).next(1, ResponseCase.ENDED);
       call.send(WatchCall.create(3, "config/")).next(3, ResponseCase.CREATED);
     }
+  }
+
+  @Test
+  void forbiddenReleaseWithAUsedSequenceGivesNoWaiterATurn() throws Exception {
+    ManagedChannel alice = connect("alice");
+    FactsGrpc.newBlockingStub(alice).put(put("desired/a").setHeader(LeasesTest.tagged(1)).build());
+    permit("role/all", "read /\nwrite desired/");
+    QueuedLog log = new QueuedLog();
+    node.log = log;
+    var call =
+        LeasesGrpc.newFutureStub(alice)
+            .release(
+                ReleaseLeaseRequest.newBuilder()
+                    .setHeader(LeasesTest.tagged(1))
+                    .setLease(Requests.lease("a", 1))
+                    .build());
+    QueuedLog.Queued release = log.next();
+    await().atMost(MAX_WAIT).until(() -> release.outcome().getNumberOfDependents() > 0);
+    release.decideAt(node);
+    assertThat(call).failsWithin(MAX_WAIT).withThrowableOfType(ExecutionException.class);
+    assertThat(node.leases.releases).isEmpty();
   }
 
   @Test

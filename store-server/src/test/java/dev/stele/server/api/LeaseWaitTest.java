@@ -12,16 +12,19 @@ import dev.stele.proto.v1.AcquireLeaseRequest;
 import dev.stele.proto.v1.AcquireLeaseResponse;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
+import dev.stele.server.api.QueuedLog.Queued;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.LeaseRequests.Turn;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.ReadIndex;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -215,6 +218,88 @@ final class LeaseWaitTest {
     assertThat(node.leases.line).isEmpty();
     proposal.complete(new Proposal.Unknown("lost"));
     assertThat(refused(first).reason()).isEqualTo(Reason.OUTCOME_UNKNOWN);
+  }
+
+  @Test
+  void freeLeaseIsAcquiredOnceWithoutQueueing() throws Exception {
+    node.leases.isFree = true;
+    AcquireLeaseRequest.Builder request = patient("a", "me").setHeader(tagged(1));
+    assertThat(answer(waiting(request)).getToken()).isEqualTo(1);
+    release(node).get(30, TimeUnit.SECONDS);
+    assertThat(answer(waiting(request)).getDuplicate()).isTrue();
+    assertThat(node.revision()).isEqualTo(2);
+    assertThat(node.leases.line).isEmpty();
+    await().until(() -> node.leases.turnsDone.get() == 2);
+  }
+
+  private static ListenableFuture<?> release(TestNode at) {
+    return LeasesGrpc.newFutureStub(at.channel())
+        .release(ReleaseLeaseRequest.newBuilder().setLease(lease("a", 1)).build());
+  }
+
+  private void giveTurnBehindRelease() throws InterruptedException {
+    Origin holder = node.leases.releases.poll(30, TimeUnit.SECONDS);
+    next().turn().complete(new Turn.Yours(() -> {}, Optional.of(holder)));
+  }
+
+  @Test
+  void everyAttemptQueuesBehindAForwardedRelease() throws Exception {
+    hold("a");
+    QueuedLog log = new QueuedLog();
+    node.log = log;
+    try (TestNode follower = TestNode.formed("n2", node.address())) {
+      follower.standing = TestNode.following(Optional.of("n1"));
+      AcquireLeaseRequest.Builder request = patient("a", "me").setHeader(tagged(1));
+      ListenableFuture<AcquireLeaseResponse> call = waiting(request);
+      var unused = release(follower);
+      giveTurnBehindRelease();
+      Queued release = log.next();
+      Queued first = log.next();
+      ListenableFuture<AcquireLeaseResponse> retry = waiting(request);
+      Queued second = log.next();
+      assertThat(release.origin().name()).startsWith("n2/");
+      assertThat(first.origin()).isEqualTo(release.origin());
+      assertThat(second.origin()).as("the retry").isEqualTo(release.origin());
+
+      release.decideAt(node);
+      first.decideAt(node);
+      second.decideAt(node);
+      assertThat(answer(call).getToken()).isEqualTo(3);
+      assertThat(answer(retry).getToken()).isEqualTo(3);
+      assertThat(follower.leases.releases).isEmpty();
+    }
+  }
+
+  @Test
+  void waiterAcquiresAlthoughTheHolderCancelsItsQueuedRelease() throws Exception {
+    hold("a");
+    QueuedLog log = new QueuedLog();
+    node.log = log;
+    ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
+    ListenableFuture<?> release = release(node);
+    giveTurnBehindRelease();
+    release.cancel(true);
+    // The node reads one connection in order, so it has then seen the cancellation.
+    ListenableFuture<AcquireLeaseResponse> later = waiting(patient("b", "me"));
+    assertThat(next().name()).isEqualTo("b");
+    later.cancel(true);
+
+    log.next().decideAt(node);
+    log.next().decideAt(node);
+    assertThat(answer(call).getToken()).isEqualTo(3);
+  }
+
+  @Test
+  void releaseThatIsNotQueuedGivesNoTurn() {
+    hold("a");
+    node.log =
+        (command, deadlineNanos) ->
+            CompletableFuture.completedFuture(
+                new Proposal.NotProposed(Reason.OVERLOADED, "full", Duration.ZERO));
+    assertThat(release(node))
+        .failsWithin(Duration.ofSeconds(30))
+        .withThrowableOfType(ExecutionException.class);
+    assertThat(node.leases.releases).isEmpty();
   }
 
   @Test

@@ -5,6 +5,7 @@ import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.lease.LeaseRequests;
 import dev.stele.server.lease.Renewal;
+import dev.stele.server.port.CommandLog.Origin;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -23,6 +24,12 @@ final class ScriptedLeases implements LeaseRequests {
 
   /** Whether waits get their turn only from the test. */
   volatile boolean holdsWaits;
+
+  /** Whether a turn needs no wait. */
+  volatile boolean isFree;
+
+  /** The origins of the releases that were reported as queued. */
+  final BlockingQueue<Origin> releases = new LinkedBlockingQueue<>();
 
   /** Waits, in the order in which they came. */
   final BlockingQueue<Waiting> line = new LinkedBlockingQueue<>();
@@ -61,6 +68,16 @@ final class ScriptedLeases implements LeaseRequests {
       turn.complete(yours());
     }
     return turn;
+  }
+
+  @Override
+  public Optional<Turn.Yours> tryTurn(String name, Optional<SessionTag> tag, long deadlineNanos) {
+    return isFree ? Optional.of(yours()) : Optional.empty();
+  }
+
+  @Override
+  public void releasing(LeaseRef lease, Origin origin) {
+    releases.add(origin);
   }
 
   @Override

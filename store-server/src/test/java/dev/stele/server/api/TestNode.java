@@ -158,7 +158,7 @@ final class TestNode implements AutoCloseable {
             new Serving(),
             alarms,
             store,
-            (command, deadlineNanos) -> log.propose(command, deadlineNanos),
+            new DelegatingLog(),
             new DelegatingGate(),
             this::poll,
             new Answers(),
@@ -375,6 +375,18 @@ final class TestNode implements AutoCloseable {
     @Override
     public Checkpoint take(Runnable progress) throws IOException {
       return checkpoints.take(progress);
+    }
+  }
+
+  private final class DelegatingLog implements CommandLog {
+    @Override
+    public CompletableFuture<Proposal> propose(Command command, long deadlineNanos) {
+      return log.propose(command, deadlineNanos);
+    }
+
+    @Override
+    public CompletableFuture<Proposal> propose(Command command, long deadlineNanos, Origin origin) {
+      return log.propose(command, deadlineNanos, origin);
     }
   }
 

@@ -210,6 +210,24 @@ final class LeaseManagerTest {
   }
 
   @Test
+  void retriesOfARejectedReleaseDoNotDrainTheQueue() {
+    Origin holder = new Origin("holder");
+    LeaseRef lease = node.acquire("a", 10_000);
+    CompletableFuture<Turn> first = waitFor("a");
+    CompletableFuture<Turn> second = waitFor("a");
+    settle();
+    manager.releasing(lease, holder);
+    ((Yours) first.getNow(null)).done().run();
+    manager.releasing(lease, holder);
+    settle();
+    assertThat(second).isNotDone();
+
+    node.decide(new ReleaseLease(lease));
+    settle();
+    assertThat(((Yours) second.getNow(null)).behind()).isEmpty();
+  }
+
+  @Test
   void pendingAcquireIsProcessedBeforeNextTurn() {
     CompletableFuture<Turn> first = waitFor("a");
     CompletableFuture<Turn> second = waitFor("a");

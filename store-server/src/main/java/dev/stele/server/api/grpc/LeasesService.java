@@ -50,8 +50,8 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.WriteRouter;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
@@ -259,7 +259,7 @@ public final class LeasesService {
     private final RetryDelay retryDelay = new RetryDelay(served);
 
     /** Writes that have reached their turn and await the log's decision. */
-    private final Set<Attempt> deciding = ConcurrentHashMap.newKeySet();
+    private final Map<Attempt, LeaseRequests.Turn.Yours> deciding = new ConcurrentHashMap<>();
 
     private final Function<Caller, Share> shares;
     private final SharedSlots waiters = new SharedSlots(LeaseRequests.MAX_WAITERS_ALL);
@@ -304,9 +304,10 @@ public final class LeasesService {
 
       @Override
       public CompletableFuture<Permit> permit(Call call) {
-        if (attempt.filter(deciding::contains).isPresent()) {
+        Optional<LeaseRequests.Turn.Yours> inFlight = attempt.map(deciding::get);
+        if (inFlight.isPresent()) {
           // A retry of a write in flight. The log gives both the same response.
-          return CompletableFuture.completedFuture(new Granted(() -> {}));
+          return CompletableFuture.completedFuture(new Granted(() -> {}, inFlight.get().behind()));
         }
         Share share = shares.apply(call.caller());
         if (!waiters.tryTake(share)) {
@@ -369,7 +370,7 @@ public final class LeasesService {
       }
 
       private Granted granted(LeaseRequests.Turn.Yours turn) {
-        attempt.ifPresent(deciding::add);
+        attempt.ifPresent(write -> deciding.put(write, turn));
         return new Granted(() -> decided(turn.done()), turn.behind());
       }
 
