@@ -38,6 +38,8 @@ final class LeaseJudge {
   int acknowledged;
   int expired;
   int turns;
+  int immediateTurns;
+  int earlyTurns;
   int cleared;
 
   LeaseJudge(double drift) {
@@ -273,6 +275,15 @@ final class LeaseJudge {
                 other.token(),
                 SimLog.name(holder.lease)));
       }
+    }
+  }
+
+  /** A turn needs a free lease, or must follow the release of its current holding. */
+  void available(SimNode node, String name, boolean followsRelease) {
+    earlyTurns += followsRelease ? 1 : 0;
+    long expected = followsRelease ? node.released.map(LeaseRef::token).orElse(-1L) : 0;
+    if (node.token(name).orElse(0) != expected) {
+      wrong("the turn for %s does not follow the end of its holding".formatted(name));
     }
   }
 

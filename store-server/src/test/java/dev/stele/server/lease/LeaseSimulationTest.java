@@ -33,6 +33,8 @@ final class LeaseSimulationTest {
     long acknowledged = 0;
     long expired = 0;
     long turns = 0;
+    long immediateTurns = 0;
+    long earlyTurns = 0;
     long checkpoints = 0;
     System.out.printf("lease schedules from seed %d on: %d%n", first, SCHEDULES);
     for (int i = 0; i < SCHEDULES; i++) {
@@ -41,15 +43,20 @@ final class LeaseSimulationTest {
       acknowledged += outcome.acknowledged();
       expired += outcome.expired();
       turns += outcome.turns();
+      immediateTurns += outcome.immediateTurns();
+      earlyTurns += outcome.earlyTurns();
       checkpoints += outcome.checkpoints();
     }
     System.out.printf(
         "%d renewals acknowledged, %d leases expired, %d turns, %d checkpoints and clears%n",
         acknowledged, expired, turns, checkpoints);
+    System.out.printf("%d turns at once, %d behind a release%n", immediateTurns, earlyTurns);
     // A Lessor that does nothing would be safe too.
     assertThat(acknowledged).isGreaterThan(SCHEDULES);
     assertThat(expired).isGreaterThan(SCHEDULES / 4);
     assertThat(turns).isGreaterThan(SCHEDULES / 4);
+    assertThat(immediateTurns).isGreaterThan(SCHEDULES / 10);
+    assertThat(earlyTurns).isGreaterThan(SCHEDULES / 10);
     assertThat(checkpoints).isGreaterThan(SCHEDULES / 4);
   }
 

@@ -3,6 +3,7 @@ package dev.stele.server.lease;
 
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
+import dev.stele.server.core.command.LeaseCommands.ExpireLease;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.SimLog.Entry;
@@ -138,7 +139,8 @@ final class SimCluster {
       world.within(
           0, 30, () -> node.receive(() -> entry.announce(new Proposal.Unknown("who knows"))));
     }
-    if (world.oneIn(200)) {
+    // A stalled expiry is the dangerous one.
+    if (world.oneIn(command instanceof ExpireLease ? 25 : 200)) {
       stall(entry);
     } else {
       append(entry);

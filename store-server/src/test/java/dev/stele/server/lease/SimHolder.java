@@ -7,10 +7,12 @@ import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A client with its own clock that holds a lease or wants to. Its messages are late, lost,
@@ -123,16 +125,15 @@ final class SimHolder {
 
   private void actAsHolder() {
     int what = world.random.nextInt(50);
-    if (what == 0 && believes) {
-      Command release = new ReleaseLease(ref());
+    if (what >= 46 && believes) {
+      sendRelease(ref());
       stop();
-      send(release);
-    } else if (what == 1 && believes) {
+    } else if (what == 0 && believes) {
       SimHolder heir = evaluate.other(this);
       Command handOver = new HandOverLease(ref(), heir.name);
       stop();
       send(handOver);
-    } else if (what < 5) {
+    } else if (what < 4) {
       // It stops renewing, and the lease expires.
       stop();
     } else {
@@ -260,6 +261,26 @@ final class SimHolder {
       believes = false;
       waitedSinceNanos = 0;
       believe(sentOwn);
+    }
+  }
+
+  private void sendRelease(LeaseRef released) {
+    SimNode node = target;
+    Runnable arrival = () -> node.receive(() -> release(node, released));
+    message(arrival);
+    if (world.oneIn(4)) {
+      message(arrival);
+    }
+  }
+
+  private void release(SimNode node, LeaseRef released) {
+    CompletableFuture<Proposal> outcome = new CompletableFuture<>();
+    // The others are queued too, but expire there or are rejected by their session.
+    if (!world.oneIn(8)) {
+      cluster.propose(node, new ReleaseLease(released), outcome::complete);
+    }
+    if (!outcome.isDone()) {
+      node.releasing(released, new Origin(name));
     }
   }
 

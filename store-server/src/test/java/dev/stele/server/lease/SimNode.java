@@ -7,6 +7,7 @@ import dev.stele.server.core.command.LeaseCommands.ExpireLease;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.SimLog.Entry;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
@@ -73,6 +74,9 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
   private int pausesBefore;
   private long turnNanos;
   Optional<Round> reported = Optional.empty();
+
+  /** The lease whose queued release the Lessor is handling. */
+  Optional<LeaseRef> released = Optional.empty();
 
   SimNode(SimCluster cluster, Mutant mutant, double drift) {
     this.cluster = cluster;
@@ -353,7 +357,35 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
         });
   }
 
+  /** Whether a caller's thread may run the Lessor, as in {@link LeaseManager}. */
+  private boolean isNext() {
+    return !busy && mailbox.isEmpty();
+  }
+
+  void releasing(LeaseRef lease, Origin origin) {
+    Runnable event =
+        () -> {
+          released = Optional.of(lease);
+          lessor.releasing(lease, origin);
+          released = Optional.empty();
+        };
+    if (isNext()) {
+      event.run();
+    } else {
+      post(event);
+    }
+  }
+
+  /** The token of the lease {@code name}, as far as the Lessor knows. */
+  OptionalLong token(String name) {
+    return lessor.token(name);
+  }
+
   void join(Waiter waiter) {
+    if (isNext() && lessor.joinIfFree(waiter)) {
+      cluster.evaluate.immediateTurns++;
+      return;
+    }
     post(
         () -> {
           inLine.add(waiter);
@@ -452,7 +484,8 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
   @Override
   public boolean answer(Waiter waiter, LeaseRequests.Turn turn) {
     inLine.remove(waiter);
-    if (!waiter.isDone() && turn instanceof LeaseRequests.Turn.Yours) {
+    if (!waiter.isDone() && turn instanceof LeaseRequests.Turn.Yours yours) {
+      cluster.evaluate.available(this, waiter.name(), yours.behind().isPresent());
       cluster.evaluate.turn(this, waiter);
     }
     return waiter.complete(turn);

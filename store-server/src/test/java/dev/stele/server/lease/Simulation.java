@@ -73,7 +73,13 @@ final class Simulation {
 
   /** The result of a schedule. */
   record Outcome(
-      Optional<String> violation, int acknowledged, int expired, int turns, int checkpoints) {}
+      Optional<String> violation,
+      int acknowledged,
+      int expired,
+      int turns,
+      int immediateTurns,
+      int earlyTurns,
+      int checkpoints) {}
 
   static Outcome run(long seed, Mutant mutant) {
     Simulation simulation = new Simulation(seed, mutant);
@@ -87,6 +93,8 @@ final class Simulation {
         evaluate.acknowledged,
         evaluate.expired,
         evaluate.turns,
+        evaluate.immediateTurns,
+        evaluate.earlyTurns,
         evaluate.cleared);
   }
 

@@ -60,6 +60,61 @@ final class ProposalQueueTest {
     assertThat(gatherAll()).isEqualTo(offered);
   }
 
+  private enum Step {
+    OFFER_LARGE,
+    OFFER_SMALL,
+    OFFER_OTHER,
+    CANCEL_LAST,
+    SEND,
+    DEFER_AS_SPENDER,
+    DEFER_FOR_OTHER
+  }
+
+  /** An acquisition that follows a release relies on this. */
+  @Test
+  void noSequenceOfStepsReordersAnOrigin() {
+    Step[] all = Step.values();
+    int length = 6;
+    for (int code = 0; code < Math.pow(all.length, length); code++) {
+      List<Step> steps = new ArrayList<>();
+      for (int rest = code; steps.size() < length; rest /= all.length) {
+        steps.add(all[rest % all.length]);
+      }
+      checkOrder(steps);
+    }
+  }
+
+  private void checkOrder(List<Step> steps) {
+    List<Pending> offered = new ArrayList<>();
+    List<Pending> decided = new ArrayList<>();
+    List<Pending> inFlight = List.of();
+    for (Step step : steps) {
+      switch (step) {
+        case OFFER_LARGE -> offered.add(offer(MODEST, LARGE));
+        case OFFER_SMALL -> offered.add(offer(MODEST, SMALL));
+        case OFFER_OTHER -> add(FLOOD, LARGE);
+        case CANCEL_LAST ->
+            offered.removeAll(
+                queue.takeOut(
+                    it -> !offered.isEmpty() && it.equals(offered.get(offered.size() - 1))));
+        case SEND -> {
+          decided.addAll(inFlight);
+          inFlight = queue.gather(0, 2 * LARGE, Long.MAX_VALUE, dropped);
+        }
+        case DEFER_AS_SPENDER, DEFER_FOR_OTHER -> {
+          if (!inFlight.isEmpty()) {
+            queue.restore(inFlight, step == Step.DEFER_AS_SPENDER ? MODEST : FLOOD);
+          }
+          inFlight = List.of();
+        }
+      }
+    }
+    decided.addAll(inFlight);
+    decided.addAll(gatherAll());
+    decided.removeIf(it -> it.origin().equals(FLOOD));
+    assertThat(decided).as("%s", steps).isEqualTo(offered);
+  }
+
   @Test
   void aSmallCommandDoesNotWaitBehindAFloodOfLargeOnes() {
     for (int i = 0; i < 500; i++) {
