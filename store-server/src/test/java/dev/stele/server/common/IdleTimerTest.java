@@ -12,8 +12,10 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("integration")
 final class IdleTimerTest {
   private final List<ScheduledFuture<?>> schedules = new ArrayList<>();
   private Duration interval = Duration.ZERO;
