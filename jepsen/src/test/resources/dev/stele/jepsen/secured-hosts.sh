@@ -74,6 +74,10 @@ start_host() {
 is_ready() { at "$1" curl -fs "http://127.0.0.1:7402/readyz"; }
 has_taken() { (($(grep -c 'new certificates are in use' "$folder/$1/log") >= $2)); }
 
+# The hosts share this machine's file system, so each keeps its data in its own folder.
+sed -i 's,data-dir: /var/lib/stele,data-dir: data,' "$folder/server.yaml"
+! grep 'data-dir: */' "$folder/server.yaml" || die "the hosts would share that data directory"
+
 mkdir "$folder/operator"
 cd "$folder/operator"
 cp "$folder/server.yaml" .
