@@ -50,13 +50,14 @@ final class CrashProcess {
   private final Semaphore published = new Semaphore(0);
   private final Set<Long> reinitialized = new HashSet<>();
   private final boolean flushesOften;
+  private volatile long progressNanos = System.nanoTime();
 
   private CrashProcess(
       Path storeDirectory, Path logDirectory, Workload workload, StorageSettings settings) {
     this.workload = workload;
     this.flushesOften = settings.flushCommands() < ENTRIES_AT_ONCE;
     ScheduledFuture<?> unused =
-        maintenance.schedule(() -> fault("it hangs", null), HANGS_AFTER_SECONDS, TimeUnit.SECONDS);
+        maintenance.scheduleWithFixedDelay(this::requireProgress, 1, 1, TimeUnit.SECONDS);
     store = RocksStateStore.open(storeDirectory, settings);
     say("opened", store.durable().index(), store.applied().term(), words(StateDigest.of(store)));
     replica = new Replica(store, logDirectory, CrashProcess::fault);
@@ -75,6 +76,13 @@ final class CrashProcess {
           .run(settings);
     } catch (Exception | Error e) {
       fault("the run failed", e);
+    }
+  }
+
+  /** A run is slow, but not hung, if it flushes often and its reserve pauses all compactions. */
+  private void requireProgress() {
+    if (System.nanoTime() - progressNanos > TimeUnit.SECONDS.toNanos(HANGS_AFTER_SECONDS)) {
+      fault("it hangs", null);
     }
   }
 
@@ -124,6 +132,7 @@ final class CrashProcess {
                 store, ReclaimHolds.NONE, 0, () -> false, Ticker.SYSTEM, CrashProcess::fault)) {
       for (long index = replica.next(); index < Workload.LENGTH; index = replica.next()) {
         apply(index);
+        progressNanos = System.nanoTime();
         if (flushesOften && index % ENTRIES_AT_ONCE == 0) {
           awaitFlush();
         }
