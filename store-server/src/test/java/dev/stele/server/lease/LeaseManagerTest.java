@@ -156,7 +156,7 @@ final class LeaseManagerTest {
 
   @ParameterizedTest
   @EnumSource
-  void aTurnIsImmediateOnlyIfNobodyIsAhead(Obstacle obstacle) {
+  void tryTurnGrantsOnlyAFreeLeaseAtTheLeader(Obstacle obstacle) {
     for (boolean handled : new boolean[] {false, true}) {
       String name = "handled-" + handled;
       settle();
