@@ -87,8 +87,6 @@ import dev.stele.proto.v1.ReportBackupResponse;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.TransferLeadershipRequest;
-import dev.stele.tls.ClassPreloader;
-import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -187,8 +185,6 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   /** Makes a client. It connects at its first request. */
   public static StoreClient open(
       ClientSettings settings, boolean useProxy, boolean releaseOnClose) {
-    ClassPreloader preloader =
-        ClassPreloader.start(DefaultStoreClient.class, Status.class.getPackageName());
     Duration connectTimeout = settings.connectTimeout();
     NettyChannels calls =
         new NettyChannels(
@@ -207,7 +203,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
         renewals,
         new SystemScheduler(SystemScheduler.THREAD),
         new SystemScheduler(SystemScheduler.LEASE_THREAD),
-        List.of(preloader::close, calls::close, streams::close, renewals::close),
+        List.of(calls::close, streams::close, renewals::close),
         new PendingReleases(PendingReleases.WAIT),
         releaseOnClose);
   }

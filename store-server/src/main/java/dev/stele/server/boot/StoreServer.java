@@ -11,7 +11,6 @@ import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
-import dev.stele.server.net.NettySetup;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.FaultPolicy;
@@ -22,7 +21,6 @@ import dev.stele.server.port.Network;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
-import dev.stele.tls.ClassPreloader;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.opentelemetry.api.OpenTelemetry;
 import java.time.Duration;
@@ -211,8 +209,7 @@ public final class StoreServer implements AutoCloseable {
             options.faults().isEmpty()
                 ? supervisor
                 : (thread, cause) -> policy.fatal("thread " + thread.getName() + " died", cause));
-    try (ClassPreloader unused =
-        ClassPreloader.start(StoreServer.class, NettySetup.grpcPackage())) {
+    try {
       return threads.call("stele-start", () -> open(config, options, supervisor, threads));
     } catch (RuntimeException | Error e) {
       threads.stopReporting();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.net;
 
-import io.grpc.Status;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
 
 /** Netty's one-time initialization. */
@@ -14,11 +13,6 @@ public final class NettySetup {
   /** Keeps Netty from setting up the flight recorder for its buffers. Call it before any use. */
   public static void configure() {
     System.getProperties().putIfAbsent(FLIGHT_RECORDER, "false");
-  }
-
-  /** The name of gRPC's package, which stele-embedded relocates. */
-  public static String grpcPackage() {
-    return Status.class.getPackageName();
   }
 
   /** Loads the native library and the allocator. */

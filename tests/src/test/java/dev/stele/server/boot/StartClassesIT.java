@@ -4,25 +4,18 @@ package dev.stele.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.google.common.collect.Sets;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
-import dev.stele.client.internal.DefaultStoreClient;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.FreePorts;
-import dev.stele.tls.ClassPreloader;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -107,8 +100,7 @@ final class StartClassesIT {
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-XX:TieredStopAtLevel=1",
             "-XX:+UseSerialGC",
-            "-Dstele.preload=false",
-            "-Xlog:class+load,class+init:file=" + name + ".log:none",
+            "-Xlog:class+load:file=" + name + ".log:none",
             "-cp",
             System.getProperty("java.class.path"),
             main.getName(),
@@ -136,35 +128,6 @@ final class StartClassesIT {
   @Test
   void clientStaysWithinItsBudget() throws IOException {
     assertThat(logged("Client", "^((" + CLIENT + ")\\S+) source: ").size()).isBetween(1_000, 1_850);
-  }
-
-  @Test
-  void nodePreloadsWhatItUses() throws IOException {
-    assertListIsCurrent("Node", NODE, StoreServer.class);
-  }
-
-  @Test
-  void clientPreloadsWhatItUses() throws IOException {
-    assertListIsCurrent("Client", CLIENT, DefaultStoreClient.class);
-  }
-
-  private static void assertListIsCurrent(String process, String packages, Class<?> owner)
-      throws IOException {
-    List<String> used =
-        logged(process, "^Start class verification for: ((" + packages + ")[\\w.$]+)$").stream()
-            .dropWhile(name -> !name.equals(ClassPreloader.class.getName()))
-            .toList();
-    Path recorded = Path.of("target", "preload-" + process + ".txt").toAbsolutePath();
-    Files.writeString(recorded, String.join("\n", used) + "\n");
-    try (InputStream list = owner.getResourceAsStream("preload.txt")) {
-      Set<String> listed =
-          new String(list.readAllBytes(), StandardCharsets.UTF_8)
-              .lines()
-              .collect(Collectors.toSet());
-      assertThat(Sets.symmetricDifference(listed, Set.copyOf(used)).size())
-          .as("preload.txt in %s is stale. Replace it with %s", owner.getPackageName(), recorded)
-          .isLessThan(used.size() / 10);
-    }
   }
 
   private static List<String> logged(String process, String line) throws IOException {
