@@ -137,7 +137,7 @@ final class LauncherTest {
   static final class Encryption {
     public static void main(String[] arguments) throws GeneralSecurityException {
       Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding");
-      for (int i = 0; i < 200; i++) {
+      for (int i = 0; i < 100; i++) {
         byte[] key = MessageDigest.getInstance("SHA-256").digest(new byte[i]);
         cipher.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(key, "AES"));
         cipher.doFinal(new byte[1_024]);
