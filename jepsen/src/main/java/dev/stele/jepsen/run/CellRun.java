@@ -142,9 +142,15 @@ final class CellRun {
     double least = Double.MAX_VALUE;
     boolean due = plan.fault().fault().isPresent();
     while (due && !running.sawBrokenPromise()) {
+      long injectedNanos = System.nanoTime();
       inject(plan.fault().fault().orElseThrow(), end);
+      long healed = beside.get(beside.size() - 1).end();
+      if (majorityStartedAfter(injectedNanos)) {
+        awaitRecovery(healed, /* paced= */ true);
+      }
       least = Math.min(least, awaitLoad());
-      awaitRecovery(beside.get(beside.size() - 1).end());
+      awaitRecovery(healed, /* paced= */ false);
+
       due = clock.now() + SHORTEST_INJECTION.toNanos() <= end;
     }
     while (clock.now() < end && !running.sawBrokenPromise()) {
@@ -153,16 +159,26 @@ final class CellRun {
     return least;
   }
 
+  private boolean majorityStartedAfter(long nanos) {
+    List<ServerNode> nodes = context.cluster().nodes();
+    return nodes.stream().filter(node -> node.startedAfter(nanos)).count() > nodes.size() / 2;
+  }
+
   /**
    * Keeps the load running until the recovery checker can decide: each workload has made a change
    * since the last fault, or the time for that is up. On newly started nodes, a workload with few,
    * large writes may need longer than the others, and the next fault would interrupt it again.
+   *
+   * @param paced whether to slow down the workloads that have recovered. New JVMs that share a few
+   *     cores serve a small part of the usual load, and the rest would queue until it times out
    */
-  private void awaitRecovery(long healed) throws InterruptedException {
+  private void awaitRecovery(long healed, boolean paced) throws InterruptedException {
     long until = healed + RecoveryChecker.MAX_RECOVERY.toNanos();
     while (clock.now() < until && !running.sawBrokenPromise() && !running.allChangedAfter(healed)) {
+      running.parts().forEach(part -> part.workers().pace(paced && part.changedAfter(healed)));
       pause(POLL_INTERVAL);
     }
+    running.parts().forEach(part -> part.workers().pace(false));
   }
 
   /** Waits until there is enough load for an injection, and returns the requests a second. */
@@ -364,7 +380,11 @@ final class CellRun {
     private Optional<AgeProbe> ages = Optional.empty();
 
     /** A workload that runs. */
-    record Part(Workloads workload, HistoryRecorder recorder, Workers workers) {}
+    record Part(Workloads workload, HistoryRecorder recorder, Workers workers) {
+      boolean changedAfter(long moment) {
+        return recorder.operations().stream().anyMatch(it -> it.isChange() && it.end() > moment);
+      }
+    }
 
     /**
      * Nothing is sent before {@link #start}.
@@ -481,9 +501,7 @@ final class CellRun {
 
     /** Whether each workload has had a change acknowledged after that moment. */
     boolean allChangedAfter(long moment) {
-      return parts.stream()
-          .map(part -> part.recorder().operations())
-          .allMatch(all -> all.stream().anyMatch(it -> it.isChange() && it.end() > moment));
+      return parts.stream().allMatch(part -> part.changedAfter(moment));
     }
 
     /** Whether a client has itself detected a violated guarantee. */

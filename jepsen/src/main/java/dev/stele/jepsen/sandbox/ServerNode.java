@@ -49,6 +49,7 @@ public final class ServerNode {
   private final Path log;
   private @Nullable ChildProcess child;
   private boolean older;
+  private volatile long startedNanos;
 
   /**
    * A node that does not run yet.
@@ -118,6 +119,12 @@ public final class ServerNode {
       variables.put("STELE_NODE_MAX_FEATURE_LEVEL", OLDER_LEVEL);
     }
     child = ChildProcess.start(id, new ProcessBuilder(command), variables, log);
+    startedNanos = System.nanoTime();
+  }
+
+  /** Whether its running process started after that {@link System#nanoTime}. */
+  public boolean startedAfter(long nanos) {
+    return isAlive() && startedNanos - nanos > 0;
   }
 
   /** Whether it behaves as an older release. */

@@ -37,6 +37,9 @@ public final class Workers {
   /** How long the last operations may take: a request's timeout, and some more. */
   private static final long LAST_OPERATION_MILLIS = TimeUnit.SECONDS.toMillis(30);
 
+  private static final long PACED_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private final Pacer pacer = new Pacer();
   private final Workload workload;
   private final HistoryRecorder recorder;
   private final List<Worker> workers = new ArrayList<>();
@@ -93,6 +96,10 @@ public final class Workers {
   private void act(Worker worker) {
     try {
       while (!stopping) {
+        if (!pacer.tryBegin(recorder.now())) {
+          LockSupport.parkNanos(PACED_POLL_NANOS);
+          continue;
+        }
         workload.act(worker);
         if (pauseNanos > 0) {
           LockSupport.parkNanos(worker.random().nextLong(2 * pauseNanos));
@@ -111,6 +118,11 @@ public final class Workers {
       // the test run.
       problems.add(fault.toString());
     }
+  }
+
+  /** Turns the limit of one operation per second on or off. */
+  public void pace(boolean on) {
+    pacer.set(on);
   }
 
   /** Lets no new operation begin. */
