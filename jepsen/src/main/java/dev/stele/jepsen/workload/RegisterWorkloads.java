@@ -202,7 +202,7 @@ final class RegisterWorkloads {
     }
 
     @Override
-    public boolean isNeededByAll(int process) {
+    public boolean usesDefaultTimeout(int process) {
       return process == PROBER;
     }
 

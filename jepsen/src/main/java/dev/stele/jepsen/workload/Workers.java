@@ -68,7 +68,9 @@ public final class Workers {
     workload.prepare(recorder);
     this.pauseNanos = load.pause().toNanos();
     for (int number = 0; number < load.processes(); number++) {
-      Clients.Named client = workload.isNeededByAll(number) ? clients.any : clients.of(number);
+      Clients.Named shared = workload.isNeededByAll(number) ? clients.any : clients.of(number);
+      Clients.Named client = workload.usesDefaultTimeout(number) ? clients.defaults() : shared;
+
       workers.add(
           new Worker(
               recorder,
@@ -341,6 +343,9 @@ public final class Workers {
     /** Shorter than most faults, so that outcomes stay unknown. */
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
+    /** That of {@link StoreClientBuilder#requestTimeout}. */
+    private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);
+
     /** Long enough for the response that a partitioned leader sends when it steps down. */
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(8);
 
@@ -436,7 +441,12 @@ public final class Workers {
     }
 
     private Named named(String name, List<String> endpoints, boolean sessions, String caller) {
-      Duration timeout = sessions ? sessionTimeout : LONG_TIMEOUT;
+      return named(name, endpoints, sessions, caller, sessions ? sessionTimeout : LONG_TIMEOUT);
+    }
+
+    private Named named(
+        String name, List<String> endpoints, boolean sessions, String caller, Duration timeout) {
+
       List<EtcdListener> listeners = endpoints.stream().map(etcd::get).toList();
       if (onlyEtcd != null) {
         Store store = new EtcdStore(new EtcdNodes(listeners, onlyEtcd, null, timeout));
@@ -462,6 +472,16 @@ public final class Workers {
 
     Named any() {
       return any;
+    }
+
+    /** Like {@link #any}, with the Java client's default timeout and its own connections. */
+    Named defaults() {
+      // An etcd client would spend that whole time at a silent node.
+      if (!etcd.isEmpty() || any.endpoints().isEmpty()) {
+        return any;
+      }
+      return others.computeIfAbsent(
+          "defaults", name -> named(name, any.endpoints(), true, EVERYBODY, DEFAULT_TIMEOUT));
     }
 
     /** A client for each endpoint. */

@@ -43,6 +43,14 @@ public interface Workload {
     return false;
   }
 
+  /**
+   * Whether this process finds the leader and waits as long as a user's client does. The others
+   * give up early, so that outcomes stay unknown.
+   */
+  default boolean usesDefaultTimeout(int process) {
+    return false;
+  }
+
   /** Called for one process at the end, when every fault is healed and the others have stopped. */
   default void conclude(Worker worker) {}
 
