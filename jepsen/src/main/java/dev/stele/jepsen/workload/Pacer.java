@@ -3,7 +3,7 @@ package dev.stele.jepsen.workload;
 
 import java.util.concurrent.TimeUnit;
 
-/** While it is on, limits all processes of a workload to one operation per second. Thread-safe. */
+/** While it is on, limits a workload to one {@link Workload#act} per second. Thread-safe. */
 final class Pacer {
   private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 

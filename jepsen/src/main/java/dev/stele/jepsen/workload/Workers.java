@@ -98,7 +98,7 @@ public final class Workers {
   private void act(Worker worker) {
     try {
       while (!stopping) {
-        if (!pacer.tryBegin(recorder.now())) {
+        if (!workload.isNeededByAll(worker.number()) && !pacer.tryBegin(recorder.now())) {
           LockSupport.parkNanos(PACED_POLL_NANOS);
           continue;
         }
@@ -122,7 +122,10 @@ public final class Workers {
     }
   }
 
-  /** Turns the limit of one operation per second on or off. */
+    /**
+   * Turns the limit of one step per second on or off. It spares the processes that all need, whose
+   * observations are evidence for the checkers.
+   */
   public void pace(boolean on) {
     pacer.set(on);
   }
