@@ -122,7 +122,7 @@ public final class Workers {
     }
   }
 
-    /**
+  /**
    * Turns the limit of one step per second on or off. It spares the processes that all need, whose
    * observations are evidence for the checkers.
    */

@@ -44,7 +44,7 @@ public interface Workload {
   }
 
   /**
-      * Whether this process finds the leader and, on Stele's protocol, waits as long as a user's
+   * Whether this process finds the leader and, on Stele's protocol, waits as long as a user's
    * client does. The others give up early, so that outcomes stay unknown.
    */
   default boolean usesDefaultTimeout(int process) {
