@@ -15,6 +15,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
 
 /** Creates the client, runs controllers and electors, and adds metrics and a health indicator. */
 @AutoConfiguration
@@ -29,7 +30,9 @@ public class SteleAutoConfiguration {
   StoreClient steleClient(
       SteleProperties properties,
       ObjectProvider<ObservationRegistry> observations,
-      ObjectProvider<SteleClientCustomizer> customizers) {
+      ObjectProvider<SteleClientCustomizer> customizers,
+      Environment environment) {
+    UnknownProperties.warn(environment);
     StoreClientBuilder builder = properties.builder();
     observations.ifUnique(builder::observationRegistry);
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));

@@ -8,9 +8,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 
 /** Properties, and the life cycle without a cluster. An IT, because it needs the shaded client. */
 final class SteleAutoConfigurationIT {
@@ -39,6 +42,26 @@ final class SteleAutoConfigurationIT {
     assertRefused("stele.tls.cert", "stele.tls.key", "stele.tls.cert=a.crt");
     assertRefused("stele.tls", "missing.crt", "stele.tls.ca=missing.crt");
     assertRefused("stele.token", "requires TLS", "stele.token=secret");
+  }
+
+  @Test
+  @ExtendWith(OutputCaptureExtension.class)
+  void warnsOfMistypedPropertiesOnly(CapturedOutput output) {
+    runner
+        .withSystemProperties("stele.unrelated=1")
+        .withPropertyValues(
+            "stele.endpoint=127.0.0.1:1",
+            "stele.tls.crt=a.crt",
+            "stele.discovery.enabled=true",
+            "stele.requestTimeout=2s",
+            "stele.enabled=true",
+            "stele.tls.use-node-certificate=true",
+            "stele.embedded.nodes[0]=a",
+            "stele.embedded.settings.node.max-heap=1g",
+            "stele.cloud.discovery.metadata.zone=a")
+        .run(context -> assertThat(context).hasNotFailed());
+    assertThat(output)
+        .contains("properties [stele.discovery.enabled, stele.endpoint, stele.tls.crt];");
   }
 
   @Test
