@@ -39,6 +39,9 @@ final class FakeLeases extends LeasesGrpc.LeasesImplBase {
   /** Whether renewals are acknowledged as they come. */
   volatile boolean renews = true;
 
+  /** If set, a renewal ends its stream with this error. */
+  volatile @Nullable StatusRuntimeException refusal;
+
   volatile long ttlMillis;
   private final AtomicLong token = new AtomicLong(40);
   private volatile @Nullable StreamObserver<AcquireLeaseResponse> lastAcquisition;
@@ -154,7 +157,10 @@ final class FakeLeases extends LeasesGrpc.LeasesImplBase {
     @Override
     public void onNext(KeepAliveRequest request) {
       requests.add(request);
-      if (renews) {
+      StatusRuntimeException error = refusal;
+      if (error != null) {
+        breaks(error);
+      } else if (renews) {
         renewsAll(request);
       }
     }

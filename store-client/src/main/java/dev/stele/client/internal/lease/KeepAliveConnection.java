@@ -37,6 +37,9 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   private static final long MAX_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final int MAX_DOUBLINGS = 5;
 
+  /** A backoff lasts at most the shortest TTL divided by this. */
+  private static final int BACKOFF_PART = 20;
+
   private final LeaseRenewer renewer;
   private final Endpoints endpoints;
   private long roundTripNanos = -1;
@@ -116,6 +119,11 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   protected long reconnectNanos() {
     long part = renewer.shortestTtlNanos() / TIMEOUT_PART;
     return Math.min(super.reconnectNanos(), Math.max(part, 2 * roundTripNanos));
+  }
+
+  @Override
+  protected long maxBackoffNanos() {
+    return renewer.shortestTtlNanos() / BACKOFF_PART;
   }
 
   /** Gives up the stream if no answer came in time. */

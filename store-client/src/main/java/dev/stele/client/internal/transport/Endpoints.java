@@ -6,6 +6,7 @@ import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.DiscoveredNodes.Term;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -120,6 +121,18 @@ public final class Endpoints {
       }
     }
     return best != null ? best : configured.get(first);
+  }
+
+  boolean isConfigured(EndpointConnection endpoint) {
+    return configured.contains(endpoint);
+  }
+
+  /** The configured endpoints in this client's order, and then the discovered ones. */
+  List<EndpointConnection> all() {
+    List<EndpointConnection> all = new ArrayList<>(configured);
+    Collections.rotate(all, -first);
+    all.addAll(others());
+    return all;
   }
 
   /**

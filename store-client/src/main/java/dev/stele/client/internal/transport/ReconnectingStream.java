@@ -76,6 +76,11 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     return EndpointConnection.RECONNECT_NANOS;
   }
 
+  /** The longest pause between two calls, unless the node asks for one. */
+  protected long maxBackoffNanos() {
+    return Long.MAX_VALUE;
+  }
+
   /** Whether a call that timed out stays open; see {@link Call#receivedLate}. */
   protected boolean awaitsLateResponses() {
     return false;
@@ -189,8 +194,15 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     if (failure.isOutage()) {
       ended.endpoint().unserved(now - ended.silentNanos, reconnectNanos());
     }
+    if (ended.silentNanos > 0 && awaitsLateResponses()) {
+      retries.timedOut(ended.endpoint(), ended.silentNanos, now);
+    }
     ended.silentNanos = 0;
-    long delayNanos = retries.delayNanos(RetryPolicy.retryAfterNanos(failure.exception()), now);
+    long askedNanos = RetryPolicy.retryAfterNanos(failure.exception());
+    long delayNanos = retries.delayNanos(askedNanos, now);
+    if (askedNanos == 0 && delayNanos > maxBackoffNanos()) {
+      delayNanos = (long) (maxBackoffNanos() * (1 + scheduler.random()) / 2);
+    }
     backingOff = true;
     LOG.atDebug()
         .addKeyValue("endpoint", ended.endpoint())

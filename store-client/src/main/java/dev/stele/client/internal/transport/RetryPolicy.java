@@ -6,12 +6,15 @@ import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides where and when to retry a request or reopen a stream. It tracks which endpoint failed
- * last, how many others were tried since the last backoff, and the length of the next backoff.
+ * Decides where and when to retry a request or reopen a stream. It tracks which endpoints have
+ * failed, how many others were tried since the last backoff, and the length of the next backoff.
  *
  * <p>Each request and each stream has its own. Not thread-safe: attempts are sequential.
  */
@@ -28,6 +31,9 @@ public final class RetryPolicy {
    */
   private static final int PART_OF_OUTAGE = 8;
 
+  /** For how many of its timeouts a silent node comes last: the margin of a lease. */
+  private static final int SILENT_TIMEOUTS = 3;
+
   private final Endpoints endpoints;
   private final Scheduler scheduler;
   private final Rules rules;
@@ -37,6 +43,10 @@ public final class RetryPolicy {
   private long startedNanos;
   private boolean outage;
   private long outageSinceNanos;
+  private @Nullable CallFailure lastFailure;
+
+  /** When each endpoint has failed since the last success. Null while none has. */
+  private @Nullable Map<EndpointConnection, Long> failedNanos;
 
   /**
    * The retry settings that differ between requests, renewals and watches.
@@ -77,7 +87,54 @@ public final class RetryPolicy {
   public EndpointConnection next(long nowNanos) {
     startedNanos = nowNanos;
     EndpointConnection only = rules.only();
-    return only != null ? only : endpoints.pick(rules.route(), failedAt, nowNanos);
+    return only != null
+        ? only
+        : inTurn(endpoints.pick(rules.route(), failedAt, nowNanos), nowNanos);
+  }
+
+  /**
+   * Replaces an endpoint that has already failed with one that is untried, or has failed longest
+   * ago. The order of preference alone would alternate between two nodes of a minority.
+   */
+  private EndpointConnection inTurn(EndpointConnection preferred, long nowNanos) {
+    Map<EndpointConnection, Long> failed = failedNanos;
+    EndpointConnection last = failedAt;
+    CallFailure failure = lastFailure;
+    if (failed == null
+        || last == null
+        || failure == null
+        || !failure.isOutage()
+        || failure.leaderEndpoint().equals(preferred.address())) {
+      return preferred;
+    }
+    // Behind a proxy, each discovered address may cost a connect timeout.
+    boolean discovered =
+        !endpoints.isConfigured(preferred)
+            || !(endpoints.isConfigured(last) || failure.endpointFailed());
+    ToLongFunction<EndpointConnection> age =
+        it -> failed.containsKey(it) ? nowNanos - failed.get(it) : Long.MAX_VALUE;
+    EndpointConnection best = preferred;
+    for (EndpointConnection other : endpoints.all()) {
+      if (other != last
+          && !other.isBackingOff(nowNanos)
+          && (discovered || endpoints.isConfigured(other))
+          && age.applyAsLong(other) > age.applyAsLong(best)) {
+        best = other;
+      }
+    }
+    return best;
+  }
+
+  /** Follows {@link #failed} if the endpoint has sent nothing for {@code waitedNanos}. */
+  void timedOut(EndpointConnection endpoint, long waitedNanos, long nowNanos) {
+    failedNanos().put(endpoint, nowNanos + SILENT_TIMEOUTS * waitedNanos);
+  }
+
+  private Map<EndpointConnection, Long> failedNanos() {
+    if (failedNanos == null) {
+      failedNanos = new HashMap<>();
+    }
+    return failedNanos;
   }
 
   Endpoints endpoints() {
@@ -93,6 +150,7 @@ public final class RetryPolicy {
   public void succeeded(EndpointConnection endpoint) {
     endpoint.succeeded();
     failedAt = null;
+    failedNanos = null;
     othersTried = 0;
     outage = false;
   }
@@ -108,6 +166,8 @@ public final class RetryPolicy {
       endpoints.hint(failure.leaderEndpoint());
     }
     failedAt = endpoint;
+    lastFailure = failure;
+    failedNanos().put(endpoint, nowNanos);
     if (nowNanos - startedNanos >= LONG_ATTEMPT_NANOS) {
       backoffs = 0;
     }
