@@ -2,6 +2,7 @@
 package dev.stele.server.api;
 
 import dev.stele.server.transport.call.Credentials;
+import dev.stele.server.transport.call.InboundCall;
 import dev.stele.server.transport.call.RpcTable;
 import dev.stele.server.transport.http.JsonDialect;
 import dev.stele.server.transport.http.Reply;
@@ -34,6 +35,8 @@ final class GrpcSite implements JsonDialect {
         metadata.put(key, value);
       }
     }
+    head.header(InboundCall.HAS_LEADER.name())
+        .ifPresent(value -> metadata.put(InboundCall.HAS_LEADER, value));
     return metadata;
   }
 

@@ -400,6 +400,9 @@ public final class EndpointConnection {
 
   /** Carries one request in a gRPC call of its own. gRPC calls the methods one at a time. */
   private final class SingleCall<Q, A> extends ClientCall.Listener<A> {
+    private static final Metadata.Key<String> HAS_LEADER =
+        Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
+
     private final OutgoingCall<Q, A> call;
     private volatile boolean sent;
     private @Nullable A answer;
@@ -426,7 +429,12 @@ public final class EndpointConnection {
 
     private void send(ClientCall<Q, A> created) {
       try {
-        created.start(this, new Metadata());
+        Metadata headers = new Metadata();
+        if (call.waits()) {
+          // A node without a leader would otherwise hold the call for its whole wait.
+          headers.put(HAS_LEADER, "true");
+        }
+        created.start(this, headers);
         created.request(2);
         created.sendMessage(call.request);
         created.halfClose();

@@ -18,15 +18,12 @@ import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.CallCheck;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.InboundCall;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** Holds back or refuses etcd calls until the store can serve them, and honors hasleader. */
 public final class EtcdGate implements CallCheck {
-  private static final Metadata.Key<String> HAS_LEADER =
-      Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
 
   private final ServerContext context;
   private final CallRuntime runtime;
@@ -45,7 +42,7 @@ public final class EtcdGate implements CallCheck {
 
   @Override
   public CompletableFuture<Optional<Failure>> check(InboundCall call) {
-    call.needsLeader("true".equals(call.headers().get(HAS_LEADER)));
+
     return call.needsLeader() && context.leadership().standing().isLeaderless()
         ? CallCheck.refuse(EtcdError.NO_LEADER.failure())
         : obstacle(call);

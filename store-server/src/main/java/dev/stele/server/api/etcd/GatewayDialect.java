@@ -12,6 +12,7 @@ import com.google.protobuf.util.JsonFormat;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.call.InboundCall;
 import dev.stele.server.transport.http.JsonDialect;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.RequestHead;
@@ -52,7 +53,7 @@ final class GatewayDialect implements JsonDialect {
       JsonFormat.printer().preservingProtoFieldNames().omittingInsignificantWhitespace();
   private static final Metadata.Key<String> AUTHORIZATION = key(AccessToken.HEADER);
   private static final Metadata.Key<String> TRACEPARENT = key("traceparent");
-  private static final Metadata.Key<String> HAS_LEADER = key("hasleader");
+
   private static final String BEARER = "Bearer ";
 
   private static Metadata.Key<String> key(String name) {
@@ -104,7 +105,7 @@ final class GatewayDialect implements JsonDialect {
       boolean hasScheme = token.regionMatches(true, 0, BEARER, 0, BEARER.length());
       metadata.put(AUTHORIZATION, hasScheme ? token : BEARER + token);
     }
-    pass(passed(head, "hasleader", "grpc-metadata-hasleader"), HAS_LEADER, metadata);
+    pass(passed(head, "hasleader", "grpc-metadata-hasleader"), InboundCall.HAS_LEADER, metadata);
     pass(passed(head, "traceparent", "grpc-metadata-traceparent"), TRACEPARENT, metadata);
     return metadata;
   }

@@ -23,6 +23,10 @@ public abstract class InboundCall {
   /** The {@link #remainingNanos} of a call without a deadline. */
   public static final long NO_DEADLINE = Long.MAX_VALUE;
 
+  /** The header for {@link #needsLeader}, named as in etcd. */
+  public static final Metadata.Key<String> HAS_LEADER =
+      Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
+
   private static final Listener NOT_STARTED = request -> {};
 
   private final Rpc rpc;
@@ -30,13 +34,13 @@ public abstract class InboundCall {
   private final Connection connection;
   private final CallTimes times;
   private final Ticker ticker;
+  private final boolean needsLeader;
   private final AtomicBoolean closed = new AtomicBoolean();
   private Listener listener = NOT_STARTED;
   private long beganNanos;
 
   // The checks set these, on the event loop.
   private Source source;
-  private boolean needsLeader;
 
   /** The result of checking the call's token; null without one. */
   TokenCallers.@Nullable Check token;
@@ -77,6 +81,7 @@ public abstract class InboundCall {
     this.times = times;
     this.ticker = ticker;
     source = connection.client();
+    needsLeader = "true".equals(headers.get(HAS_LEADER));
   }
 
   public final Rpc rpc() {
@@ -103,10 +108,6 @@ public abstract class InboundCall {
   /** Whether the caller asked to be refused, or ended, while there is no leader. */
   public final boolean needsLeader() {
     return needsLeader;
-  }
-
-  public final void needsLeader(boolean needs) {
-    needsLeader = needs;
   }
 
   /** When the call arrived, on the node's ticker. */
