@@ -563,6 +563,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               leaseScheduler,
               callbackScheduler);
       this.locks = new Locks(leases, client.facts, callbackScheduler);
+      rpcClient.outages().onOutage(locks::reportOutage);
       this.services = new DefaultServices(client.facts, watches);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);
       this.controllers =

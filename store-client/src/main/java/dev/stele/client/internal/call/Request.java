@@ -243,6 +243,7 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
         endpoint.unserved(now, EndpointConnection.RECONNECT_NANOS);
       } else {
         endpoint.served(now);
+        rpcClient.outages().succeeded();
       }
     }
     if (sameHistory) {
@@ -395,6 +396,9 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
     retries.failed(endpoint, failure, now);
     if (failure.isOutage()) {
       endpoint.unserved(retries.startedNanos(), EndpointConnection.RECONNECT_NANOS);
+      if (rpcCall.route() == Route.LEADER) {
+        rpcClient.outages().failed(failure.exception(), now);
+      }
     }
   }
 

@@ -40,6 +40,7 @@ public final class RpcClient implements AutoCloseable {
   private final RequestMetrics metrics;
   private final CallbackExecutor callbacks;
   private final PendingReleases releases;
+  private final OutageDetector outages = new OutageDetector();
   private final PendingGrants grants;
   private final long timeoutNanos;
   private final boolean sessions;
@@ -131,6 +132,10 @@ public final class RpcClient implements AutoCloseable {
   /** Runs callbacks of users. */
   public CallbackExecutor callbacks() {
     return callbacks;
+  }
+
+  public OutageDetector outages() {
+    return outages;
   }
 
   /** The releases in flight. */

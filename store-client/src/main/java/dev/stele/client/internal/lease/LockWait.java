@@ -43,7 +43,7 @@ final class LockWait {
    */
   private static final long RECENT_NANOS = MILLISECONDS.toNanos(1_000);
 
-  /** An acquisition reports an outage only when it ends, so this bounds the time until the log. */
+  /** A silent leader looks like a held lock, so this bounds the time until that is logged. */
   private static final long SLICE_NANOS = Duration.ofSeconds(30).toNanos();
 
   /** The store rejects a request that has waited for more than a year. */

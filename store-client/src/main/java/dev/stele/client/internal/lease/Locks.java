@@ -92,6 +92,19 @@ public final class Locks {
     return new DefaultFencedLock(this, name, ttl);
   }
 
+  /** Logs, once per lock, that its waiters cannot reach the store. */
+  public void reportOutage(Throwable cause) {
+    inUse.forEach(
+        (lease, lock) -> {
+          if (lock.turn.availablePermits() == 0) {
+            steps.failed(LockWait.step(lease), cause);
+            if (!inUse.containsKey(lease)) {
+              steps.forget(LockWait.step(lease));
+            }
+          }
+        });
+  }
+
   /** Counts this thread as a user of the lock, until it calls {@link #leave}. */
   InUse enter(String lease) {
     return inUse.compute(
