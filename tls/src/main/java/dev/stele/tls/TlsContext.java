@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
-import dev.stele.tls.Authorities.Handshake;
+import dev.stele.tls.CheckingTrustManager.Check;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
@@ -12,7 +12,6 @@ import java.security.KeyManagementException;
 import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
-import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Clock;
 import java.time.Duration;
@@ -511,7 +510,7 @@ public final class TlsContext implements ServerTls {
       ClientAuth clientAuth,
       TlsPolicy policy,
       String... application) {
-    SSLEngine engine = context(keys, new Trust(clients, NOBODY)).createSSLEngine();
+    SSLEngine engine = context(keys, new CheckingTrustManager(clients, NOBODY)).createSSLEngine();
     engine.setUseClientMode(false);
     SSLParameters parameters = policy.parameters(engine);
     if (clientAuth == ClientAuth.REQUIRED) {
@@ -634,7 +633,7 @@ public final class TlsContext implements ServerTls {
 
   /** A trust manager for servers, with host name verification. */
   public X509ExtendedTrustManager servers() {
-    return new Trust(
+    return new CheckingTrustManager(
         NOBODY,
         (chain, handshake) ->
             latest()
@@ -647,7 +646,7 @@ public final class TlsContext implements ServerTls {
 
   /** A trust manager for the node {@code id} of this node's cluster, regardless of its address. */
   public X509ExtendedTrustManager node(String id) {
-    return new Trust(
+    return new CheckingTrustManager(
         NOBODY,
         (chain, handshake) -> {
           checkNode(chain);
@@ -657,7 +656,7 @@ public final class TlsContext implements ServerTls {
 
   /** A trust manager for all nodes of this cluster. */
   public X509ExtendedTrustManager anyNode() {
-    return new Trust(
+    return new CheckingTrustManager(
         NOBODY,
         (chain, handshake) -> {
           checkNode(chain);
@@ -688,63 +687,6 @@ public final class TlsContext implements ServerTls {
     (node || relay ? now.nodes() : now.clients()).checkClient(chain, clock.instant());
     if (node && nodeId(name.get()).isEmpty()) {
       throw new CertificateProblem(name.get() + " is a node of another cluster");
-    }
-  }
-
-  /** Checks the leaf certificate, which is the first in the chain. */
-  interface Check {
-    void run(X509Certificate[] chain, @Nullable Handshake handshake) throws CertificateProblem;
-  }
-
-  private static final class Trust extends X509ExtendedTrustManager {
-    private final Check clients;
-    private final Check servers;
-
-    Trust(Check clients, Check servers) {
-      this.clients = clients;
-      this.servers = servers;
-    }
-
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
-        throws CertificateException {
-      clients.run(chain, null);
-    }
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
-        throws CertificateException {
-      servers.run(chain, Handshake.of(engine));
-    }
-
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String type, @Nullable Socket socket)
-        throws CertificateException {
-      throw new CertificateProblem("connections are made by engines");
-    }
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String type, @Nullable Socket socket)
-        throws CertificateException {
-      servers.run(chain, socket instanceof SSLSocket secured ? Handshake.of(secured) : null);
-    }
-
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String type)
-        throws CertificateException {
-      throw new CertificateProblem("connections are made by engines");
-    }
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String type)
-        throws CertificateException {
-      throw new CertificateProblem("connections are made by engines");
-    }
-
-    /** Advertises no CAs: a caller has only one certificate, and presents it. */
-    @Override
-    public X509Certificate[] getAcceptedIssuers() {
-      return new X509Certificate[0];
     }
   }
 
