@@ -163,7 +163,7 @@ final class ReleaseRecordTest {
         .containsPattern("cli: .* predates the previous release")
         .containsPattern("rest: .* not in the history")
         .contains("the published results differ")
-        .doesNotContain("short-1:");
+        .doesNotContain("short:");
   }
 
   @Test
@@ -195,7 +195,7 @@ final class ReleaseRecordTest {
         .content()
         .containsPattern("`faults-1` . passed .* faults: 3, injections: 6, operations: 1,800 ")
         .containsPattern("`mutants-1` . passed .* . mutants detected: 2 ")
-        .contains("| `short-1` | not run |");
+        .contains("| `short` | not run |");
   }
 
   @Test
