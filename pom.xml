@@ -35,9 +35,10 @@
   <modules>
     <module>proto</module>
     <module>tests/support</module>
+    <!-- First, because it takes as long as the next two together, and the server waits for all three. -->
+    <module>store-server/core</module>
     <module>tls</module>
     <module>snapshot</module>
-    <module>store-server/core</module>
     <module>store-server</module>
     <module>store-server/embedded</module>
     <module>store-server/testing</module>
