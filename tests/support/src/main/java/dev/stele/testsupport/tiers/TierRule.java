@@ -61,6 +61,8 @@ final class TierRule {
 
   private final JavaClasses testCode;
   private final Map<JavaCodeUnit, Optional<String>> directUses = new HashMap<>();
+  private final Map<JavaCodeUnit, List<JavaCodeUnit>> callees = new HashMap<>();
+  private final Map<String, Boolean> verdicts = new HashMap<>();
 
   TierRule(JavaClasses testCode) {
     this.testCode = testCode;
@@ -111,21 +113,34 @@ final class TierRule {
     Queue<JavaCodeUnit> queue = new ArrayDeque<>(roots);
     while (!queue.isEmpty()) {
       JavaCodeUnit unit = queue.remove();
-      Optional<String> use = directUses.computeIfAbsent(unit, TierRule::directUse);
+      Optional<String> use = directUses.computeIfAbsent(unit, this::directUse);
       if (use.isPresent()) {
         return use;
       }
-      unit.getAccessesFromSelf().stream()
-          .flatMap(TierRule::reachedBy)
-          .filter(it -> testCode.contain(it.getOwner().getName()) && seen.add(it))
-          .forEach(queue::add);
+      for (JavaCodeUnit callee : callees.computeIfAbsent(unit, this::calleesOf)) {
+        if (seen.add(callee)) {
+          queue.add(callee);
+        }
+      }
     }
     return Optional.empty();
   }
 
-  private static Optional<String> directUse(JavaCodeUnit unit) {
+  private List<JavaCodeUnit> calleesOf(JavaCodeUnit unit) {
     return unit.getAccessesFromSelf().stream()
-        .filter(it -> NONDETERMINISTIC.matcher(it.getTarget().getFullName()).lookingAt())
+        .flatMap(TierRule::reachedBy)
+        .filter(it -> testCode.contain(it.getOwner().getName()))
+        .distinct()
+        .toList();
+  }
+
+  private boolean isNondeterministic(String target) {
+    return verdicts.computeIfAbsent(target, it -> NONDETERMINISTIC.matcher(it).lookingAt());
+  }
+
+  private Optional<String> directUse(JavaCodeUnit unit) {
+    return unit.getAccessesFromSelf().stream()
+        .filter(it -> isNondeterministic(it.getTarget().getFullName()))
         .map(it -> it.getTarget().getFullName() + " " + it.getSourceCodeLocation())
         .sorted()
         .findFirst();
