@@ -35,8 +35,9 @@ final class IntervalTreeTest {
       Key key = Key.trusted(bytes(random));
       List<Integer> found = new ArrayList<>();
       index.find(key, found::add);
-      assertThat(found)
-          .containsExactlyInAnyOrderElementsOf(
+      // The list is in the order of its members.
+      assertThat(found.stream().sorted().toList())
+          .isEqualTo(
               list.stream().filter(it -> it.range().contains(key)).map(Entry::member).toList());
       assertThat(index.ranges())
           .isEqualTo((int) list.stream().map(Entry::range).distinct().count());

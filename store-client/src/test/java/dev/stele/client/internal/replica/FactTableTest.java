@@ -2,6 +2,7 @@
 package dev.stele.client.internal.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertSame;
 
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
@@ -95,8 +96,9 @@ final class FactTableTest {
     assertThat(all).isEqualTo(List.copyOf(model.values()));
     assertThat(table.size()).isEqualTo(model.size());
     assertThat(table.bytes()).isEqualTo(all.stream().mapToLong(FactTable::bytes).sum());
-    assertThat(model.values())
-        .allSatisfy(fact -> assertThat(table.get(fact.key().utf8()).orElseThrow()).isSameAs(fact));
+    for (Fact<byte[]> fact : model.values()) {
+      assertSame(fact, table.get(fact.key().utf8()).orElseThrow());
+    }
     assertThat(table.get(Keys.raw("desired/none").utf8())).isEmpty();
   }
 
@@ -171,9 +173,10 @@ final class FactTableTest {
     FactTable.Loader loader = new FactTable.Loader();
     List<WatchEvent> deletes = new ArrayList<>();
     for (int i = 0; i < 100_000; i++) {
-      loader.add(fact(String.format(Locale.ROOT, "a/%06d", i), 1));
+      String key = "a/" + Integer.toString(1_000_000 + i).substring(1);
+      loader.add(fact(key, 1));
       if (i % 100 != 0) {
-        deletes.add(event(String.format(Locale.ROOT, "a/%06d", i), 2, false));
+        deletes.add(event(key, 2, false));
       }
     }
     assertThat(loader.table().with(deletes).pages()).isLessThan(1_000 / (FactTable.PAGE_FACTS / 4));

@@ -45,8 +45,8 @@ final class IndexEntriesTest {
         }
       }
       IndexEntries after = entries.with(changes);
-      assertThat(behind(entries, "")).as("seed " + seed).containsExactlyElementsOf(model);
-      assertThat(behind(after, "")).as("seed " + seed).containsExactlyElementsOf(next);
+      assertThat(behind(entries, "")).as("seed " + seed).isEqualTo(List.copyOf(model));
+      assertThat(behind(after, "")).as("seed " + seed).isEqualTo(List.copyOf(next));
       String value = random.nextInt(30) + ":";
       assertThat(behind(after, value))
           .as("seed " + seed)
