@@ -10,6 +10,8 @@ import dev.stele.proto.v1.ResponseHeader;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +32,11 @@ final class SimulatedNetwork {
   private final Random random;
   private final SessionWitness witness;
   private final UnaryOperator<PutRequest> mutation;
+
+  // Reused, because each error costs a stack trace and an encoding.
+  private final Map<Integer, StatusRuntimeException> redirects = new HashMap<>();
+  private final Map<Reason, StatusRuntimeException> refusals = new EnumMap<>(Reason.class);
+
   private int leader;
   private int term = 1;
 
@@ -85,12 +92,7 @@ final class SimulatedNetwork {
   private void arrive(int node, SimulatedExchange call, PutRequest put) {
     boolean forwards = random.nextBoolean();
     if (node != leader && !forwards) {
-      refuse(
-          call,
-          Errors.of(
-              Status.Code.UNAVAILABLE,
-              Reason.NOT_LEADER,
-              Map.of("leaderEndpoint", address(leader))));
+      refuse(call, redirects.computeIfAbsent(leader, SimulatedNetwork::redirectTo));
     } else if (fault(6)) {
       refuse(call, Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
     } else if (fault(6)) {
@@ -126,7 +128,7 @@ final class SimulatedNetwork {
       return;
     }
     if (answer.refusal() != null) {
-      refuse(call, Errors.of(code(answer.refusal()), answer.refusal()));
+      refuse(call, refusals.computeIfAbsent(answer.refusal(), it -> Errors.of(code(it), it)));
       return;
     }
     PutResponse response =
@@ -140,6 +142,11 @@ final class SimulatedNetwork {
 
   private void refuse(SimulatedExchange call, StatusRuntimeException error) {
     time.schedule(delayNanos(), () -> call.close(error.getStatus(), error.getTrailers()));
+  }
+
+  private static StatusRuntimeException redirectTo(int node) {
+    Map<String, String> details = Map.of("leaderEndpoint", address(node));
+    return Errors.of(Status.Code.UNAVAILABLE, Reason.NOT_LEADER, details);
   }
 
   private static Status.Code code(Reason reason) {

@@ -2,19 +2,23 @@
 package dev.stele.client.internal;
 
 import dev.stele.client.internal.concurrent.Scheduler;
-import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.Random;
 
 /** A clock that jumps from one event to the next, with random numbers from a seed. One thread. */
 final class SimulatedTime implements Scheduler {
-  private final PriorityQueue<Event> events =
-      new PriorityQueue<>(Comparator.comparingLong(Event::atNanos).thenComparing(Event::number));
+  private final PriorityQueue<Event> events = new PriorityQueue<>();
   private final Random random;
   private long now;
   private long scheduled;
 
-  private record Event(long atNanos, long number, Runnable work) {}
+  private record Event(long atNanos, long number, Runnable work) implements Comparable<Event> {
+    @Override
+    public int compareTo(Event other) {
+      int byTime = Long.compare(atNanos, other.atNanos);
+      return byTime != 0 ? byTime : Long.compare(number, other.number);
+    }
+  }
 
   SimulatedTime(Random random) {
     this.random = random;
