@@ -187,11 +187,13 @@
                   <shadedPattern>${inside}.org.yaml</shadedPattern>
                 </relocation>
                 <relocation>
+                  <!-- The first match wins. An exclusion below would be a slow glob match for most names in every class. -->
+                  <pattern>org.apache.ratis.thirdparty</pattern>
+                  <shadedPattern>org.apache.ratis.thirdparty</shadedPattern>
+                </relocation>
+                <relocation>
                   <pattern>org.apache.ratis</pattern>
                   <shadedPattern>${inside}.org.apache.ratis</shadedPattern>
-                  <excludes>
-                    <exclude>org.apache.ratis.thirdparty.**</exclude>
-                  </excludes>
                 </relocation>
                 <relocation>
                   <!-- The messages of the JSON Schema validator differ between its versions. -->
