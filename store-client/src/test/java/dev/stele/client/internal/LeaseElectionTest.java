@@ -14,13 +14,13 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A lease survives the loss of the leader if its client can reach the next one in time. */
 final class LeaseElectionTest {
-  private static final StatusRuntimeException NO_LEADER =
+  private final StatusRuntimeException noLeader =
       Errors.of(Status.Code.UNAVAILABLE, Reason.NOT_LEADER);
 
   enum OldLeader {
@@ -53,12 +53,16 @@ final class LeaseElectionTest {
     }
   }
 
-  @Test
-  void returnsToALeaderWhoseConnectionWasDeadIfTheOtherNodeIsCutOff() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void returnsToALeaderWhoseConnectionWasDeadIfTheOthersAreCutOff(boolean silently) {
     try (FakeCluster cluster = new FakeCluster()) {
-      LeaseHandle lease = acquire(cluster, List.of("a:1", "b:1"), 10_000);
+      LeaseHandle lease = acquire(cluster, List.of("a:1", "b:1", "c:1"), 10_000);
       cluster.a.leases.renews = false;
-      cluster.b.leases.refusal = NO_LEADER;
+      for (FakeNode other : List.of(cluster.b, cluster.c)) {
+        other.leases.renews = false;
+        other.leases.refusal = silently ? null : noLeader;
+      }
       cluster.time.advance(Duration.ofSeconds(4));
       cluster.a.leases.renews = true;
       cluster.time.advance(Duration.ofSeconds(10));
@@ -66,7 +70,7 @@ final class LeaseElectionTest {
     }
   }
 
-  private static boolean renewsSoon(
+  private boolean renewsSoon(
       OldLeader fault, int nodes, String cutOff, int ttlMillis, int electionMillis)
       throws InterruptedException {
     try (FakeCluster cluster = new FakeCluster()) {
@@ -77,11 +81,11 @@ final class LeaseElectionTest {
       cluster.time.advance(Duration.ofMillis(ttlMillis / 3 - 60));
       // The longest backoffs.
       cluster.time.random = 0.99;
-      followers.values().forEach(node -> node.leases.refusal = NO_LEADER);
+      followers.values().forEach(node -> node.leases.refusal = noLeader);
       switch (fault) {
         case SILENT -> cluster.a.leases.renews = false;
         case CRASHED -> cluster.stop("a:1");
-        case STEPPED_DOWN -> cluster.a.leases.refusal = NO_LEADER;
+        case STEPPED_DOWN -> cluster.a.leases.refusal = noLeader;
       }
       cluster.time.advance(Duration.ofMillis(60 + electionMillis));
       followers.remove(cutOff);

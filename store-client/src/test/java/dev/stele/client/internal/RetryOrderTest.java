@@ -80,6 +80,19 @@ final class RetryOrderTest {
     assertThat(tried).isEqualTo(NODES);
   }
 
+  @Test
+  void goesStraightToALeaderOfANewTerm() {
+    Endpoints endpoints = endpoints(NODES);
+    Function<String, Fault> faults =
+        it -> {
+          if (it.equals("d:1")) {
+            endpoints.observe(endpoints.at("b:1"), FakeCluster.header("b:1", "b:1", 2, 10));
+          }
+          return Fault.NO_LEADER;
+        };
+    assertThat(attempts(endpoints, Rules.urgent(Route.LEADER), 5, faults)).endsWith("d:1", "b:1");
+  }
+
   private Endpoints endpoints(List<String> configured) {
     DiscoveredNodes nodes = new DiscoveredNodes(true);
     nodes.learn(NODES);

@@ -123,6 +123,12 @@ public final class Endpoints {
     return best != null ? best : configured.get(first);
   }
 
+  /** The term of the newest known leader. */
+  Term term() {
+    Leader known = leader();
+    return known == null ? Term.UNKNOWN : known.term;
+  }
+
   boolean isConfigured(EndpointConnection endpoint) {
     return configured.contains(endpoint);
   }
@@ -233,8 +239,7 @@ public final class Endpoints {
 
   /** Records the leader hint of a rejection, which carries no term. */
   public void hint(String leaderEndpoint) {
-    Leader known = leader();
-    pin(learned(leaderEndpoint), known == null ? Term.UNKNOWN : known.term);
+    pin(learned(leaderEndpoint), term());
   }
 
   private void pin(@Nullable EndpointConnection endpoint, Term term) {

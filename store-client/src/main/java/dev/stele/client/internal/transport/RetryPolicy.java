@@ -5,6 +5,7 @@ import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.internal.concurrent.Scheduler;
+import dev.stele.client.internal.transport.DiscoveredNodes.Term;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -31,8 +32,8 @@ public final class RetryPolicy {
    */
   private static final int PART_OF_OUTAGE = 8;
 
-  /** For how many of its timeouts a silent node comes last: the margin of a lease. */
-  private static final int SILENT_TIMEOUTS = 3;
+  /** For how many of its timeouts a silent node comes last. A lease has time for three more. */
+  private static final int SILENT_TIMEOUTS = 2;
 
   private final Endpoints endpoints;
   private final Scheduler scheduler;
@@ -44,6 +45,7 @@ public final class RetryPolicy {
   private boolean outage;
   private long outageSinceNanos;
   private @Nullable CallFailure lastFailure;
+  private Term term = Term.UNKNOWN;
 
   /** When each endpoint has failed since the last success. Null while none has. */
   private @Nullable Map<EndpointConnection, Long> failedNanos;
@@ -87,9 +89,14 @@ public final class RetryPolicy {
   public EndpointConnection next(long nowNanos) {
     startedNanos = nowNanos;
     EndpointConnection only = rules.only();
-    return only != null
-        ? only
-        : inTurn(endpoints.pick(rules.route(), failedAt, nowNanos), nowNanos);
+    if (only != null) {
+      return only;
+    }
+    Term before = term;
+    term = endpoints.term();
+    EndpointConnection preferred = endpoints.pick(rules.route(), failedAt, nowNanos);
+    boolean newLeader = rules.route() == Route.LEADER && !term.equals(before);
+    return newLeader ? preferred : inTurn(preferred, nowNanos);
   }
 
   /**
