@@ -34,6 +34,7 @@ final class LockOutageTest {
 
   enum Outage {
     SILENT_FROM_THE_START,
+    SILENT_AFTER_A_RESET,
     NO_QUORUM,
     NO_NODE
   }
@@ -60,6 +61,14 @@ final class LockOutageTest {
       FencedLock lock = client.lock("locks/" + outage);
       if (outage == Outage.SILENT_FROM_THE_START) {
         link.cut();
+      } else if (outage == Outage.SILENT_AFTER_A_RESET) {
+        lock.hold().close();
+        STORE.kill(0);
+        STORE.kill(1);
+        assertThat(client.leases().get("any")).failsWithin(Duration.ofMinutes(1));
+        link.cut();
+        STORE.restart(0);
+        STORE.restart(1);
       } else {
         lock.hold().close();
         int leader = STORE.leader();

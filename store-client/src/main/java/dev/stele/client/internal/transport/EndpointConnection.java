@@ -422,9 +422,19 @@ public final class EndpointConnection {
         options = options.withStreamTracerFactory(new SentTracerFactory());
       }
       ClientCall<Q, A> created = newCall(there.channel, call.method, options);
+      if (call.waits() && there.channel.getState(false) != ConnectivityState.READY) {
+        // A wait has no stall timeout, but a paused node accepts a connection and says nothing.
+        scheduler.schedule(2 * factory.connectTimeoutNanos(), this::stallUnlessSent);
+      }
       // From another thread, each step of the call would wake the event loop.
       there.together.onLoop(() -> send(created));
       return () -> there.together.onLoop(() -> created.cancel("cancelled by the caller", null));
+    }
+
+    private void stallUnlessSent() {
+      if (!sent) {
+        call.stalled();
+      }
     }
 
     private void send(ClientCall<Q, A> created) {
