@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -97,19 +98,23 @@ final class ClusterChangeTest {
       int fourth = cluster.add(MAX_WAIT);
       int fifth = cluster.add(MAX_WAIT);
       writer.awaitWrites(300);
-      // The first leader is one of the removed nodes.
+      // The leader is one of the removed nodes.
       int leader = cluster.awaitLeader(MAX_WAIT);
       cluster.remove(leader, MAX_WAIT);
       int other = leader == 0 ? 1 : 0;
       cluster.remove(other, MAX_WAIT);
       writer.awaitWrites(300);
       writer.stop();
-      try (RawClient client = new RawClient(cluster.endpoints().get(fourth))) {
+      // After an election, the leader may have been a new node.
+      List<Integer> added = Stream.of(fourth, fifth).filter(node -> node != leader).toList();
+      try (RawClient client = new RawClient(cluster.endpoints().get(added.get(0)))) {
         for (String key : writer.acknowledged()) {
           assertThat(client.get(key).hasFact()).as(key).isTrue();
         }
         HashResponse compared = client.hashOfAll();
-        assertThat(compared.getNodesList()).extracting(NodeHash::getId).contains("n" + fifth);
+        assertThat(compared.getNodesList())
+            .extracting(NodeHash::getId)
+            .containsAll(added.stream().map(node -> "n" + node).toList());
         assertThat(compared.getNodesCount()).isEqualTo(3);
         assertThat(compared.getEqual()).as("%s", compared).isTrue();
       }
