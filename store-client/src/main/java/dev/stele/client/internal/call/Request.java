@@ -198,16 +198,11 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
     EndpointConnection endpoint = retries.next(now);
     SessionSequence entered = place;
     EpochTracker.Known known = entered == null ? rpcClient.epochs().known() : entered.known();
-
+    boolean once = rpcCall.method().write() && entered == null;
     Attempt<Q, A, R> attempt = Attempt.of(this, endpoint, known, entered);
     inFlight.add(attempt);
     current = attempt;
-    attempt.start(now, leftNanos, isSentOnlyOnce() ? leftNanos : stallNanos);
-  }
-
-  /** Without a session, two attempts of a write could both take effect. */
-  private boolean isSentOnlyOnce() {
-    return rpcCall.method().write() && place == null;
+    attempt.start(now, leftNanos, once ? leftNanos : stallNanos);
   }
 
   /** Called when the write gets a session slot. */
@@ -339,7 +334,7 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** An attempt makes no progress. It continues, and the next one starts as after a failure. */
   void stalled(Attempt<Q, A, R> attempt) {
-    if (attempt != current || isSentOnlyOnce()) {
+    if (attempt != current) {
       return;
     }
     current = null;

@@ -424,16 +424,18 @@ public final class EndpointConnection {
       ClientCall<Q, A> created = newCall(there.channel, call.method, options);
       if (call.waits() && there.channel.getState(false) != ConnectivityState.READY) {
         // A wait has no stall timeout, but a paused node accepts a connection and says nothing.
-        scheduler.schedule(2 * factory.connectTimeoutNanos(), this::stallUnlessSent);
+        scheduler.schedule(
+            2 * factory.connectTimeoutNanos(),
+            () -> there.together.onLoop(() -> cancelUnlessSent(created)));
       }
       // From another thread, each step of the call would wake the event loop.
       there.together.onLoop(() -> send(created));
       return () -> there.together.onLoop(() -> created.cancel("cancelled by the caller", null));
     }
 
-    private void stallUnlessSent() {
+    private void cancelUnlessSent(ClientCall<Q, A> created) {
       if (!sent) {
-        call.stalled();
+        created.cancel("timed out connecting", null);
       }
     }
 
