@@ -182,7 +182,9 @@ final class EtcdServeTest {
       assertThat(id(a, b)).isNotEqualTo(first);
 
       // The first member is usually the leader, and the other one forwards the user's password.
-      assertThat(b.etcdctl("user add root:secret")).contains("created");
+      assertThat(b.etcdctl("user add root:secret"))
+          .as(() -> a.state() + "; " + b.state())
+          .contains("created");
       assertThat(b.etcdctl("member remove " + id(b, a))).contains("removed");
       b.close();
       assertThat(

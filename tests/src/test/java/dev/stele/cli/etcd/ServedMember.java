@@ -202,6 +202,11 @@ final class ServedMember implements AutoCloseable {
     return this;
   }
 
+  /** For a failed assertion, because etcd's errors omit their cause. */
+  String state() {
+    return name + ": " + server().leadership().standing() + ", " + server().leadership().health();
+  }
+
   /** Stops the node, and deletes its data. */
   void wipe() throws IOException {
     close();
