@@ -163,6 +163,48 @@
 
   <profiles>
     <!--
+      LeaseFaultIT needs a failover within 3 s, so it runs alone: beside another cluster, two cores can take several
+      elections. With -Dit.test, both executions would run the whole selection.
+    -->
+    <profile>
+      <id>lease-faults-alone</id>
+      <activation>
+        <property>
+          <name>!it.test</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-failsafe-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default</id>
+                <configuration>
+                  <excludes>
+                    <exclude>**/LeaseFaultIT.java</exclude>
+                    <exclude>**/*$*</exclude>
+                  </excludes>
+                </configuration>
+              </execution>
+              <execution>
+                <id>alone</id>
+                <goals>
+                  <goal>integration-test</goal>
+                </goals>
+                <configuration>
+                  <includes>
+                    <include>**/LeaseFaultIT.java</include>
+                  </includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!--
       Only for the order of a parallel build. The process tests here need the cores to themselves, and use what these
       modules build.
     -->
