@@ -196,6 +196,10 @@ record Accidents(World world) {
     if (isForeign || isSecond || node.markers().belonging() == Belonging.REMOVED) {
       // Move its data away, and start it with cluster.join.
       world.nodes[at] = node.down(Disk.EMPTY).with(node.setup().joining());
+      if (cluster.log().config.at(at).role() == Config.Role.PROMOTING) {
+        // Another cluster took the node while this one was adding it, so add it again.
+        world.nodes[at] = world.nodes[at].with(node.around().with(Node.Wish.ADD));
+      }
     } else if (node.state() instanceof State.Unfit) {
       new DriverModel(world, at).request();
     }

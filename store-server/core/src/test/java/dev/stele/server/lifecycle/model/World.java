@@ -125,7 +125,14 @@ final class World {
         && finds(from, to)
         && !nodes[from].around().isolated()
         && nodes[to].isReachable()
-        && !nodes[to].setup().renamed();
+        && knowsId(from, to);
+  }
+
+  /** Only the members of a forced cluster know the new id of its first node. */
+  private boolean knowsId(int from, int to) {
+    return !nodes[to].setup().renamed()
+        || (nodes[to].raft().group() != 0
+            && nodes[from].raft().group() == nodes[to].raft().group());
   }
 
   @Override
