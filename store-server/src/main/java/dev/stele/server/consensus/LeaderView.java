@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
@@ -58,17 +59,22 @@ final class LeaderView {
               }
             });
     Map<String, Long> behind = new HashMap<>();
+    Set<String> withData = new HashSet<>(Set.of(self));
     progress
         .commits()
         .forEach(
-            (raftId, commit) ->
-                cluster
-                    .node(raftId)
-                    .ifPresent(id -> behind.put(id, Math.max(0, standing.commitIndex() - commit))));
+            (raftId, commit) -> {
+              Optional<String> node = cluster.node(raftId);
+              node.ifPresent(id -> behind.put(id, Math.max(0, standing.commitIndex() - commit)));
+              if (commit > 0) {
+                node.ifPresent(withData::add);
+              }
+            });
     return new Situation(
         self,
         cluster.members(),
         alive,
+        withData,
         behind,
         gone(),
         cluster.raftIds(),

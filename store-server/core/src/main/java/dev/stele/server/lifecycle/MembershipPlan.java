@@ -58,6 +58,7 @@ public final class MembershipPlan {
    *
    * @param self the leader
    * @param alive ids of the nodes that responded recently, including the leader
+   * @param withData ids of the nodes that are known to have a log, including the leader
    * @param behind the lag of each other node in entries, by id
    * @param gone ids of removed nodes, as far as the leader knows
    * @param raftIds the incarnations in the configuration
@@ -67,6 +68,7 @@ public final class MembershipPlan {
       String self,
       Members members,
       Set<String> alive,
+      Set<String> withData,
       Map<String, Long> behind,
       Set<String> gone,
       Set<String> raftIds,
@@ -75,6 +77,14 @@ public final class MembershipPlan {
     public boolean hasQuorum() {
       List<NodeAddress> voters = members.voters();
       return 2 * voters.stream().filter(node -> alive.contains(node.id())).count() > voters.size();
+    }
+
+    /**
+     * Whether the next election could rely on this node. A late founder responds before it has a
+     * log, but Ratis ignores its vote until a leader has sent it one.
+     */
+    public boolean canVote(String id) {
+      return alive.contains(id) && withData.contains(id);
     }
 
     /** Whether members can move, and removed ids return. */
@@ -320,6 +330,19 @@ public final class MembershipPlan {
                   id,
                   String.join(", ", silent),
                   rest.size())),
+          true);
+    }
+    List<String> unable =
+        rest.stream().map(NodeAddress::id).filter(other -> !now.canVote(other)).toList();
+    if (2 * unable.size() >= rest.size()) {
+      String empty =
+          unable.stream().filter(now.alive()::contains).collect(Collectors.joining(", "));
+      return new Refuse(
+          new Refused(
+              Reason.UNSAFE_CHANGE,
+              "id",
+              "removing %s could lose the quorum. Wait for %s to catch up, and try again"
+                  .formatted(id, empty)),
           true);
     }
     if (id.equals(now.self())) {

@@ -67,9 +67,7 @@ public final class RepairRules {
     }
     List<NodeAddress> voters = now.members().voters();
     long others =
-        voters.stream()
-            .filter(it -> !it.id().equals(node) && now.alive().contains(it.id()))
-            .count();
+        voters.stream().filter(it -> !it.id().equals(node) && now.canVote(it.id())).count();
     return 2 * others > voters.size()
         ? Optional.empty()
         : Optional.of(
@@ -79,7 +77,7 @@ public final class RepairRules {
                 + others
                 + " of "
                 + voters.size()
-                + " voters respond, which is no quorum. Start, rejoin or add other voters first, or see"
-                + " docs/operations/disaster-recovery.md");
+                + " voters respond and have data, which is no quorum. Start, rejoin or add other"
+                + " voters first, or see docs/operations/disaster-recovery.md");
   }
 }

@@ -156,7 +156,7 @@ final class MembershipPlanTest {
     Step step =
         MembershipPlan.next(
             new Add(node(3), true),
-            new Situation("n0", members, alive, behind, gone, Set.of(), intents, LEVEL));
+            new Situation("n0", members, alive, alive, behind, gone, Set.of(), intents, LEVEL));
 
     assertThat(step).isInstanceOf(Refuse.class);
   }
@@ -171,7 +171,8 @@ final class MembershipPlanTest {
   private Step next(Change change) {
     Members members = new Members(7, true, voters, learners, List.of());
     return MembershipPlan.next(
-        change, new Situation("n0", members, alive, behind, gone, Set.of(), Map.of(), LEVEL));
+        change,
+        new Situation("n0", members, alive, alive, behind, gone, Set.of(), Map.of(), LEVEL));
   }
 
   private static List<NodeAddress> nodes(int... numbers) {

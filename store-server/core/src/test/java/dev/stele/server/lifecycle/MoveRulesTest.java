@@ -24,6 +24,7 @@ final class MoveRulesTest {
         "n0",
         new Membership.Members(1, true, List.of(LEADER, OLD), List.of(), List.of()),
         Set.of(alive),
+        Set.of(alive),
         Map.of(),
         Set.of("n2"),
         Set.of("n0", "n1"),

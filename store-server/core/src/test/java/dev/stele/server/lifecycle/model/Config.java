@@ -10,7 +10,6 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -158,15 +157,18 @@ record Config(List<Place> places) {
         .toList();
   }
 
+  private Set<String> listedIds(int bits) {
+    return nodes(Place::isListed).stream()
+        .filter(node -> (bits >> node & 1) != 0)
+        .map(Config::id)
+        .collect(Collectors.toSet());
+  }
+
   /** What a leader passes to the product's rules. The sets have a bit for each node. */
-  Situation situation(int leader, int alive, int behind) {
-    Set<String> aliveIds = new HashSet<>();
+  Situation situation(int leader, int alive, int withData, int behind) {
     Map<String, Long> lag = new HashMap<>();
     Map<String, Intent> intents = new HashMap<>();
     for (int node : nodes(Place::isListed)) {
-      if ((alive >> node & 1) != 0) {
-        aliveIds.add(id(node));
-      }
       lag.put(id(node), (behind >> node & 1) * Long.MAX_VALUE);
       if (at(node).role() != Role.VOTER) {
         intents.put(id(node), Intent.valueOf(at(node).role().name()));
@@ -186,7 +188,8 @@ record Config(List<Place> places) {
     return new Situation(
         id(leader),
         members,
-        aliveIds,
+        listedIds(alive),
+        listedIds(withData),
         lag,
         gone,
         Set.copyOf(raftIds()),

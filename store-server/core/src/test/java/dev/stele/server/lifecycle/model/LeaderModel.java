@@ -37,15 +37,17 @@ final class LeaderModel {
 
   private Situation situation() {
     int alive = 1 << leader;
+    int withData = 1 << leader;
     int behind = 0;
     for (int node = 0; node < world.nodes.length; node++) {
       if (raft.connects(leader, node)
           && world.nodes[node].disk().incarnation() == config().at(node).incarnation()) {
         alive |= 1 << node;
       }
+      withData |= world.nodes[node].raft().commit() > 0 ? 1 << node : 0;
       behind |= world.nodes[node].log() == world.nodes[leader].log() ? 0 : 1 << node;
     }
-    return world.model.situation(config(), leader, alive, behind);
+    return world.model.situation(config(), leader, alive, withData, behind);
   }
 
   Optional<String> objection(int node) {

@@ -204,8 +204,9 @@ final class Model {
                     .toList()));
   }
 
-  Situation situation(Config config, int leader, int alive, int behind) {
+  Situation situation(Config config, int leader, int alive, int withData, int behind) {
     return situations.computeIfAbsent(
-        List.of(config, leader, alive, behind), key -> config.situation(leader, alive, behind));
+        List.of(config, leader, alive, withData, behind),
+        key -> config.situation(leader, alive, withData, behind));
   }
 }

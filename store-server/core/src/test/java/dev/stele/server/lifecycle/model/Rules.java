@@ -6,6 +6,7 @@ import dev.stele.server.lifecycle.Damage;
 import dev.stele.server.lifecycle.KeptData;
 import dev.stele.server.lifecycle.State;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -153,7 +154,21 @@ record Rules(World world) {
 
       if (node.leads()) {
         readyMeansSafe(self);
+        quorumHasData(self);
       }
+    }
+  }
+
+  /** Otherwise, the cluster could never elect another leader. */
+  private void quorumHasData(int leader) {
+    if (world.past.hasLoss() || node(leader).raft().commit() == 0) {
+      return;
+    }
+    int[] withData = new int[world.nodes.length];
+    Arrays.setAll(
+        withData, it -> node(it).log() == null ? Config.NONE : node(it).disk().incarnation());
+    if (!node(leader).log().config.isQuorum(withData)) {
+      world.violateUnless("the voters with data are no quorum", Limit.ROLLED_BACK_DISK);
     }
   }
 
