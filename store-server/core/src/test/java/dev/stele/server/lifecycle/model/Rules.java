@@ -104,9 +104,21 @@ record Rules(World world) {
   private boolean wasRemoved(int self, Log.History history) {
     Log own = world.acknowledged(history);
     return (own == null ? world.past.acknowledged() : List.of(own))
-        .stream()
-            .anyMatch(
-                log -> log.history.group() == history.group() && !log.config.at(self).isListed());
+        .stream().anyMatch(log -> log.history.group() == history.group() && removes(log, self));
+  }
+
+  /** A removed node's old disk stays removed when its id returns as another incarnation. */
+  private boolean removes(Log log, int self) {
+    for (Log at = log; at != null; at = at.previous) {
+      Config.Place place = at.config.at(self);
+      if (place.incarnation() == node(self).disk().incarnation()) {
+        return false;
+      }
+      if (!place.isListed()) {
+        return at == log || place.role() == Config.Role.REMOVED;
+      }
+    }
+    return false;
   }
 
   /** Whether a cluster has run, and nothing that {@code self} must heed shows it. */
