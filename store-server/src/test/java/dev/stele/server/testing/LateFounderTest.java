@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.testing.LocalCluster.LocalConfigs;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.util.CodeInjectionForTesting;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A founder that starts late responds before it has a log, but Ratis ignores its vote. */
+@Tag("integration")
+final class LateFounderTest {
+  private static final Duration MAX_WAIT = Duration.ofSeconds(30);
+  private static final String APPENDS = "RaftServerImpl.appendEntries";
+
+  /** No log is purged, so the late founder cannot get its data from a snapshot. */
+  private static final Map<String, String> NO_FLUSH = Map.of("storage.flush-interval", "1h");
+
+  private final List<StoreServer> nodes = new ArrayList<>();
+  private final AtomicBoolean withheld = new AtomicBoolean();
+
+  @AfterEach
+  void stop() {
+    CodeInjectionForTesting.remove(APPENDS);
+    nodes.forEach(StoreServer::kill);
+  }
+
+  @Test
+  void aRemovalWaitsUntilTheLateFounderHasData(@TempDir Path directory) {
+    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, NO_FLUSH);
+    start(configs.get(0));
+    start(configs.get(1));
+    String follower = LocalConfigs.id(1 - awaitLeader());
+    withholdEntriesFrom("n2");
+    start(configs.get(2));
+    await().atMost(MAX_WAIT).untilTrue(withheld);
+
+    Membership.Outcome early =
+        await()
+            .atMost(MAX_WAIT)
+            .until(() -> remove(follower), outcome -> !precedesContact(outcome));
+    assertThat(early)
+        .isInstanceOfSatisfying(
+            Membership.Refused.class,
+            refused -> assertThat(refused.message()).contains("Wait for n2 to catch up"));
+
+    CodeInjectionForTesting.remove(APPENDS);
+
+    await().atMost(MAX_WAIT).until(() -> remove(follower) instanceof Membership.Done);
+  }
+
+  private void start(StoreConfig config) {
+    nodes.add(StoreServer.start(config, StoreServer.Options.embedded()));
+  }
+
+  private int awaitLeader() {
+    return await()
+        .atMost(MAX_WAIT)
+        .until(
+            () ->
+                IntStream.range(0, nodes.size())
+                    .filter(node -> nodes.get(node).leadership().standing().ready())
+                    .findAny(),
+            OptionalInt::isPresent)
+        .getAsInt();
+  }
+
+  /** The deadline has passed, so the leader takes one step and does not wait. */
+  private Membership.Outcome remove(String id) {
+    Membership leader = nodes.get(awaitLeader()).membership();
+    return leader.change(new Membership.Remove(id), Ticker.SYSTEM.nanos()).join();
+  }
+
+  /** Heartbeats still pass. */
+  private void withholdEntriesFrom(String id) {
+    CodeInjectionForTesting.put(
+        APPENDS,
+        (local, remote, args) -> {
+          for (Object arg : args) {
+            if (local.toString().equals(id)
+                && arg instanceof AppendEntriesRequestProto append
+                && append.getEntriesCount() > 0) {
+              withheld.set(true);
+              throw new IllegalStateException("the test withholds entries from " + id);
+            }
+          }
+          return false;
+        });
+  }
+
+  private static boolean precedesContact(Membership.Outcome outcome) {
+    return outcome instanceof Membership.Refused refused
+        && refused.message().contains("no response from n2");
+  }
+}
