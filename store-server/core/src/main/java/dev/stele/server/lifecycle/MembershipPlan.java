@@ -87,6 +87,13 @@ public final class MembershipPlan {
       return alive.contains(id) && withData.contains(id);
     }
 
+    /** How many voters other than {@code id} can vote. */
+    public long votesWithout(String id) {
+      return members.voters().stream()
+          .filter(it -> !it.id().equals(id) && canVote(it.id()))
+          .count();
+    }
+
     /** Whether members can move, and removed ids return. */
     public boolean allowsUpdates() {
       return featureLevel >= FeatureLevels.MEMBER_UPDATES;
@@ -272,6 +279,11 @@ public final class MembershipPlan {
     }
     if (now.raftIds().contains(RaftIds.of(id, repair.incarnation()))) {
       return now.isReturning(id) ? promote(id) : new Finished();
+    }
+    // Until the others are a quorum, the next election depends on the old disk's return.
+    if (members.voters().contains(node.get())
+        && 2 * now.votesWithout(id) <= members.voters().size()) {
+      return new Wait("too few other voters respond and have data", 0);
     }
     return new Configure(
         without(members.voters(), node.get()),

@@ -66,8 +66,7 @@ public final class RepairRules {
       return Optional.of("another repair or membership change is in progress");
     }
     List<NodeAddress> voters = now.members().voters();
-    long others =
-        voters.stream().filter(it -> !it.id().equals(node) && now.canVote(it.id())).count();
+    long others = now.votesWithout(node);
     return 2 * others > voters.size()
         ? Optional.empty()
         : Optional.of(
@@ -78,6 +77,7 @@ public final class RepairRules {
                 + " of "
                 + voters.size()
                 + " voters respond and have data, which is no quorum. Start, rejoin or add other"
-                + " voters first, or see docs/operations/disaster-recovery.md");
+                + " voters first, and let them catch up, or see"
+                + " docs/operations/disaster-recovery.md");
   }
 }

@@ -106,6 +106,9 @@ final class LeaderModel {
       raft.transfer(leader);
     } else if (step instanceof MembershipPlan.Configure configure) {
       configure(node, configure, now.intent(change));
+      if (isChanging() && configure.voters().size() < now.members().voters().size()) {
+        new Rules(world).quorumHasData(leader);
+      }
     } else if (step instanceof MembershipPlan.Finished
         || (step instanceof MembershipPlan.Refuse refuse && !refuse.mayPass())) {
       world.nodes[node] = world.nodes[node].with(world.nodes[node].around().with(Node.Wish.NONE));

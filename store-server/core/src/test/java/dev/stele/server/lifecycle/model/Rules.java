@@ -166,16 +166,15 @@ record Rules(World world) {
 
       if (node.leads()) {
         readyMeansSafe(self);
-        quorumHasData(self);
+        if (!world.past.hasLoss() && node.raft().commit() > 0) {
+          quorumHasData(self);
+        }
       }
     }
   }
 
   /** Otherwise, the cluster could never elect another leader. */
-  private void quorumHasData(int leader) {
-    if (world.past.hasLoss() || node(leader).raft().commit() == 0) {
-      return;
-    }
+  void quorumHasData(int leader) {
     int[] withData = new int[world.nodes.length];
     Arrays.setAll(
         withData, it -> node(it).log() == null ? Config.NONE : node(it).disk().incarnation());
