@@ -274,7 +274,7 @@ final class ControllerSimulation implements AutoCloseable {
       } else {
         String wanted = pass.fact().get().body();
         pass.put(have, wanted);
-        noteWrite(process, pass, store.now().get(have.text()), wanted);
+        noteWrite(process, pass, have.text(), wanted);
         announce(pass, name, wanted);
         if (name.compareTo(RENTS) < 0) {
           pass.once("rent", new Rent(process, pass.view().epoch(), pass.token(), name));
@@ -287,7 +287,8 @@ final class ControllerSimulation implements AutoCloseable {
       }
       return switch (outcome) {
         case 0 -> null;
-        case 1 -> Next.in(Misbehavior.FOREVER);
+        // No later change would replace the short-lived key's timer.
+        case 1 -> name.equals("short") ? Next.done() : Next.in(Misbehavior.FOREVER);
         case 2 -> Next.in(Duration.ZERO);
         default -> Next.done();
       };
@@ -353,14 +354,20 @@ final class ControllerSimulation implements AutoCloseable {
     }
   }
 
-  /** Nobody else writes that while this process leads. */
-  private void noteWrite(
-      Instance process,
-      Pass<String> pass,
-      dev.stele.proto.v1.@Nullable Fact written,
-      String wanted) {
-    if (process.owns(pass) && written != null && written.getBody().toStringUtf8().equals(wanted)) {
-      process.lastWrites.put(pass.key().name(), written.getModRevision());
+  /**
+   * Notes the first revision with this body, from the pass's view on. A later one may come from a
+   * write that timed out and was still in flight, which no pass can wait for.
+   */
+  private void noteWrite(Instance process, Pass<String> pass, String key, String wanted) {
+    if (!process.owns(pass) || pass.view().epoch() != store.epoch()) {
+      return;
+    }
+    for (long revision = pass.view().revision(); revision <= store.revision(); revision++) {
+      dev.stele.proto.v1.Fact written = store.state(revision).get(key);
+      if (written != null && written.getBody().toStringUtf8().equals(wanted)) {
+        process.lastWrites.put(pass.key().name(), revision);
+        return;
+      }
     }
   }
 
