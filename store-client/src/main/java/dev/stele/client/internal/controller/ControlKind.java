@@ -5,12 +5,15 @@ import dev.stele.client.Expect;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
 import dev.stele.client.error.AlreadyExistsException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * The kind in which controllers store their state. Bodies are JSON, so that operators can read
@@ -34,6 +37,21 @@ public final class ControlKind {
    */
   public static CompletableFuture<?> make(Facts facts) {
     return ensure(facts).exceptionally(failure -> false);
+  }
+
+  /** Writes a fact of this kind. If the kind is missing, creates it and repeats the write. */
+  static <T> CompletableFuture<T> write(Facts facts, Supplier<CompletableFuture<T>> write) {
+    return write
+        .get()
+        .exceptionallyCompose(
+            failure ->
+                isMissing(ApplicationCode.unwrap(failure))
+                    ? ensure(facts).thenCompose(made -> write.get())
+                    : ClientFuture.failed(failure));
+  }
+
+  static boolean isMissing(Throwable failure) {
+    return failure instanceof SteleException stele && stele.reason() == Reason.UNKNOWN_KIND;
   }
 
   /** Creates the kind unless it exists, and returns whether it did. */

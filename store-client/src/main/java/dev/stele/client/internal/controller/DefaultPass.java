@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -134,11 +135,14 @@ final class DefaultPass<T> implements Pass<T> {
     }
     Expect expect = standing.revision == 0 ? Expect.absent() : Expect.revision(standing.revision);
     Facts facts = mandate.facts();
-    long revision =
-        await(
+    Supplier<CompletableFuture<Long>> write =
+        () ->
             Bindings.put(
                     facts::get, expect, standing.lease, it -> facts.raw().put(target, bytes, it))
-                .thenApply(Written::revision));
+                .thenApply(Written::revision);
+    // An open watch does not notice that its kind was deleted.
+    boolean isControl = target.kind().name().equals(ControlKind.KIND.name());
+    long revision = await(isControl ? ControlKind.write(facts, write) : write.get());
     wrote(target, revision, new Standing(revision, bytes, standing.lease));
   }
 

@@ -14,11 +14,8 @@ import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.InvalidRequestException;
-import dev.stele.client.error.Reason;
-import dev.stele.client.error.SteleException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
-import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
@@ -257,14 +254,7 @@ final class PoolItem implements Job {
   }
 
   private CompletableFuture<?> record(FactKey<String> key, String body) {
-    return facts()
-        .put(key, body)
-        .exceptionallyCompose(
-            failure ->
-                isUnknownKind(ApplicationCode.unwrap(failure))
-                    ? ControlKind.ensure(setting.facts())
-                        .thenCompose(made -> facts().put(key, body))
-                    : ClientFuture.failed(failure));
+    return ControlKind.write(setting.facts(), () -> facts().put(key, body));
   }
 
   private boolean endsRecord(Throwable failure) {
@@ -275,13 +265,9 @@ final class PoolItem implements Job {
     return false;
   }
 
-  private static boolean isUnknownKind(Throwable failure) {
-    return failure instanceof SteleException stele && stele.reason() == Reason.UNKNOWN_KIND;
-  }
-
   /** The same record would be refused again, for example because its key is too long. */
   private static boolean isInvalid(Throwable failure) {
-    return failure instanceof InvalidRequestException && !isUnknownKind(failure);
+    return failure instanceof InvalidRequestException && !ControlKind.isMissing(failure);
   }
 
   /**
