@@ -109,14 +109,16 @@ record Rules(World world) {
 
   /** A removed node's old disk stays removed when its id returns as another incarnation. */
   private boolean removes(Log log, int self) {
+    if (!log.config.at(self).isListed()) {
+      return true;
+    }
+    boolean isRemovedLater = false;
     for (Log at = log; at != null; at = at.previous) {
       Config.Place place = at.config.at(self);
       if (place.incarnation() == node(self).disk().incarnation()) {
-        return false;
+        return isRemovedLater;
       }
-      if (!place.isListed()) {
-        return at == log || place.role() == Config.Role.REMOVED;
-      }
+      isRemovedLater |= place.role() == Config.Role.REMOVED;
     }
     return false;
   }
