@@ -102,7 +102,7 @@ final class Repairer implements Membership.Repairs {
         pauses.keySet().removeIf(id -> !now.members().lists(id));
         for (NodeAddress node : setup.raft().cluster().nodes()) {
           if (!now.alive().contains(node.id())) {
-            ask(node);
+            ask(node, now);
           } else if (now.isReturning(node.id())) {
             String raftId = setup.raft().cluster().raftId(node.id());
             request(new Repair(node.id(), RaftIds.incarnation(raftId)));
@@ -121,14 +121,15 @@ final class Repairer implements Membership.Repairs {
     return cluster.isChanging() ? "" : incarnation;
   }
 
-  private void ask(NodeAddress node) {
+  private void ask(NodeAddress node, Situation now) {
     if (!asked.add(node.id())) {
       return;
     }
     RejoinQuery.Builder query =
         RejoinQuery.newBuilder()
             .setCluster(setup.settings().clusterName())
-            .setRepair(obstacle(false).orElse(""))
+            .setRepair(
+                obstacle(false).or(() -> RepairRules.missingQuorum(node.id(), now)).orElse(""))
             .setListedIncarnation(committedIncarnation(node.id()));
     setup
         .raft()

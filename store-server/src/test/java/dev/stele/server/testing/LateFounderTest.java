@@ -9,6 +9,7 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.testing.LocalCluster.LocalConfigs;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,13 +45,7 @@ final class LateFounderTest {
 
   @Test
   void aRemovalWaitsUntilTheLateFounderHasData(@TempDir Path directory) {
-    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, NO_FLUSH);
-    start(configs.get(0));
-    start(configs.get(1));
-    String follower = LocalConfigs.id(1 - awaitLeader());
-    withholdEntriesFrom("n2");
-    start(configs.get(2));
-    await().atMost(MAX_WAIT).untilTrue(withheld);
+    String follower = startWithEmptyFounder(directory).nodeId();
 
     Membership.Outcome early =
         await()
@@ -66,8 +61,55 @@ final class LateFounderTest {
     await().atMost(MAX_WAIT).until(() -> remove(follower) instanceof Membership.Done);
   }
 
-  private void start(StoreConfig config) {
-    nodes.add(StoreServer.start(config, StoreServer.Options.embedded()));
+  @Test
+  void aRepairThatLacksAQuorumSaysSoAndBlocksNoOtherChange(@TempDir Path directory) {
+    String follower = startWithEmptyFounder(directory).nodeId();
+    Membership leader = nodes.get(awaitLeader()).membership();
+
+    // The leader gives its own repairs an hour.
+    long deadlineNanos = Ticker.SYSTEM.nanos() + Duration.ofHours(1).toNanos();
+    assertThat(leader.change(new Membership.Repair(follower, "second"), deadlineNanos))
+        .succeedsWithin(MAX_WAIT)
+        .isInstanceOfSatisfying(
+            Membership.Refused.class,
+            refused -> assertThat(refused.message()).contains("Wait for n2 to catch up"));
+
+    await().atMost(MAX_WAIT).until(() -> remove("n2") instanceof Membership.Done);
+  }
+
+  @Test
+  void aWipedVoterNamesTheLateFounderAndRejoinsAfterIt(@TempDir Path directory) throws Exception {
+    StoreServer follower = startWithEmptyFounder(directory);
+    await().atMost(MAX_WAIT).until(() -> awaitsData(remove(follower.nodeId())));
+
+    follower.kill();
+    Files.move(follower.config().node().dataDir(), directory.resolve("lost"));
+    StoreServer wiped = start(follower.config());
+
+    await()
+        .atMost(MAX_WAIT)
+        .until(
+            () -> wiped.whyNotReady().orElse(""), why -> why.contains("Wait for n2 to catch up"));
+    CodeInjectionForTesting.remove(APPENDS);
+    assertThat(wiped.awaitReady(MAX_WAIT.multipliedBy(2))).as("%s", wiped.whyNotReady()).isTrue();
+  }
+
+  /** Starts three founders, of which n2 gets no entries. Returns the follower that has data. */
+  private StoreServer startWithEmptyFounder(Path directory) {
+    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, NO_FLUSH);
+    start(configs.get(0));
+    start(configs.get(1));
+    StoreServer follower = nodes.get(1 - awaitLeader());
+    withholdEntriesFrom("n2");
+    start(configs.get(2));
+    await().atMost(MAX_WAIT).untilTrue(withheld);
+    return follower;
+  }
+
+  private StoreServer start(StoreConfig config) {
+    StoreServer node = StoreServer.start(config, StoreServer.Options.embedded());
+    nodes.add(node);
+    return node;
   }
 
   private int awaitLeader() {
@@ -103,6 +145,11 @@ final class LateFounderTest {
           }
           return false;
         });
+  }
+
+  private static boolean awaitsData(Membership.Outcome outcome) {
+    return outcome instanceof Membership.Refused refused
+        && refused.message().contains("Wait for n2");
   }
 
   private static boolean precedesContact(Membership.Outcome outcome) {

@@ -94,6 +94,24 @@ public final class MembershipPlan {
           .count();
     }
 
+    /** What the operator can do so that more voters other than {@code id} can vote. */
+    public String adviceWithout(String id) {
+      Map<Boolean, String> byResponse =
+          members.voters().stream()
+              .map(NodeAddress::id)
+              .filter(other -> !other.equals(id) && !canVote(other))
+              .collect(Collectors.partitioningBy(alive::contains, Collectors.joining(", ")));
+      String empty = byResponse.getOrDefault(true, "");
+      String silent = byResponse.getOrDefault(false, "");
+      if (empty.isEmpty()) {
+        return silent.isEmpty() ? "Add another voter" : "Start " + silent;
+      }
+      return "Wait for "
+          + empty
+          + " to catch up"
+          + (silent.isEmpty() ? "" : ", or start " + silent);
+    }
+
     /** Whether members can move, and removed ids return. */
     public boolean allowsUpdates() {
       return featureLevel >= FeatureLevels.MEMBER_UPDATES;
@@ -280,10 +298,11 @@ public final class MembershipPlan {
     if (now.raftIds().contains(RaftIds.of(id, repair.incarnation()))) {
       return now.isReturning(id) ? promote(id) : new Finished();
     }
-    // Until the others are a quorum, the next election depends on the old disk's return.
-    if (members.voters().contains(node.get())
-        && 2 * now.votesWithout(id) <= members.voters().size()) {
-      return new Wait("too few other voters respond and have data", 0);
+    // A repair that waited instead would block the operator's changes, even after the disk's
+    // return.
+    Optional<String> missing = RepairRules.missingQuorum(id, now);
+    if (missing.isPresent()) {
+      return new Refuse(new Refused(Reason.UNSAFE_CHANGE, "id", missing.get()), true);
     }
     return new Configure(
         without(members.voters(), node.get()),
@@ -344,17 +363,13 @@ public final class MembershipPlan {
                   rest.size())),
           true);
     }
-    List<String> unable =
-        rest.stream().map(NodeAddress::id).filter(other -> !now.canVote(other)).toList();
-    if (2 * unable.size() >= rest.size()) {
-      String empty =
-          unable.stream().filter(now.alive()::contains).collect(Collectors.joining(", "));
+    if (2 * now.votesWithout(id) <= rest.size()) {
       return new Refuse(
           new Refused(
               Reason.UNSAFE_CHANGE,
               "id",
-              "removing %s could lose the quorum. Wait for %s to catch up, and try again"
-                  .formatted(id, empty)),
+              "removing %s could lose the quorum. %s, and try again"
+                  .formatted(id, now.adviceWithout(id))),
           true);
     }
     if (id.equals(now.self())) {

@@ -53,6 +53,21 @@ public final class RepairRules {
   }
 
   /**
+   * At the leader: why it cannot repair {@code node} yet. Until the other voters with data are a
+   * quorum, the next election depends on the return of that node's old disk.
+   */
+  public static Optional<String> missingQuorum(String node, Situation now) {
+    List<NodeAddress> voters = now.members().voters();
+    boolean votes = voters.stream().anyMatch(it -> it.id().equals(node));
+    return !votes || 2 * now.votesWithout(node) > voters.size()
+        ? Optional.empty()
+        : Optional.of(
+            "too few other voters respond and have data. "
+                + now.adviceWithout(node)
+                + ". Do not restart the leader meanwhile");
+  }
+
+  /**
    * At the leader: why the quorum needs the data of {@code node}. If it does not, the leader must
    * still confirm its quorum before it consents.
    *

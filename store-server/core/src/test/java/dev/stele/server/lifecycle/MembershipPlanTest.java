@@ -17,6 +17,7 @@ import dev.stele.server.port.Membership.Change;
 import dev.stele.server.port.Membership.Members;
 import dev.stele.server.port.Membership.Promote;
 import dev.stele.server.port.Membership.Remove;
+import dev.stele.server.port.Membership.Repair;
 import dev.stele.server.port.Membership.Transfer;
 import dev.stele.server.port.NodeAddress;
 import java.util.Arrays;
@@ -38,6 +39,7 @@ final class MembershipPlanTest {
   private final Set<String> alive = new HashSet<>(Set.of("n0", "n1", "n2", "n3", "n4"));
   private final Map<String, Long> behind =
       new HashMap<>(Map.of("n1", 5L, "n2", 0L, "n3", 0L, "n4", 0L));
+  private final Set<String> withData = new HashSet<>(alive);
   private final Set<String> gone = new HashSet<>();
 
   @Test
@@ -161,6 +163,38 @@ final class MembershipPlanTest {
     assertThat(step).isInstanceOf(Refuse.class);
   }
 
+  @Test
+  void aRepairIsRefusedWhileTheOtherVotersWithDataAreNoQuorum() {
+    alive.remove("n1");
+    withData.remove("n2");
+    Repair repair = new Repair("n1", "second");
+
+    assertRefusedForNow(repair, "Wait for n2 to catch up. Do not restart the leader");
+    withData.add("n2");
+    assertThat(next(repair)).isInstanceOf(Configure.class);
+  }
+
+  @Test
+  void aRefusedRemovalNamesEachVoterThatWouldAllowIt() {
+    voters = nodes(0, 1, 2, 3, 4);
+    withData.remove("n2");
+    alive.remove("n3");
+
+    assertRefusedForNow(new Remove("n4"), "Wait for n2 to catch up, or start n3");
+    alive.add("n3");
+    assertThat(next(new Remove("n4"))).isInstanceOf(Configure.class);
+  }
+
+  private void assertRefusedForNow(Change change, String advice) {
+    assertThat(next(change))
+        .isInstanceOfSatisfying(
+            Refuse.class,
+            refuse -> {
+              assertThat(refuse.mayPass()).isTrue();
+              assertThat(refuse.refusal().message()).contains(advice);
+            });
+  }
+
   private void assertRefused(Change change, Reason reason, String field) {
     assertThat(next(change)).isInstanceOf(Refuse.class);
     Refuse refuse = (Refuse) next(change);
@@ -172,7 +206,7 @@ final class MembershipPlanTest {
     Members members = new Members(7, true, voters, learners, List.of());
     return MembershipPlan.next(
         change,
-        new Situation("n0", members, alive, alive, behind, gone, Set.of(), Map.of(), LEVEL));
+        new Situation("n0", members, alive, withData, behind, gone, Set.of(), Map.of(), LEVEL));
   }
 
   private static List<NodeAddress> nodes(int... numbers) {

@@ -57,7 +57,8 @@ final class LeaderModel {
   /** Calls a member that does not answer Raft's requests. */
   void call(int node) {
     if (config().at(node).isListed() && world.nodes[leader].raft().commit() > 0) {
-      new DriverModel(world, leader).call(node, Optional.of(""));
+      boolean isNeeded = RepairRules.missingQuorum(Config.id(node), situation()).isPresent();
+      new DriverModel(world, leader).call(node, Optional.of(isNeeded ? "needed" : ""));
       Disk.Raft own = world.nodes[leader].raft();
       Disk.Raft other = world.nodes[node].raft();
       if (config().at(node).incarnation() != 0
