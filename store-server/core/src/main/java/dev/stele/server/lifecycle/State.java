@@ -80,14 +80,16 @@ public sealed interface State {
 
     @Override
     public Optional<String> obstacle() {
-      if (repairObstacle != null && !repairObstacle.isEmpty()) {
-        return Optional.of("this node has lost its data, and " + repairObstacle);
-      }
       String peers =
           missing.entrySet().stream()
               .map(peer -> ". " + peer.getKey() + describe(peer.getValue()))
               .collect(Collectors.joining());
-      return Optional.of("this node has no data, and " + waitsFor() + peers + advice());
+      // The leader that named the obstacle may be gone, which only the peers' errors show.
+      String cause =
+          repairObstacle == null || repairObstacle.isEmpty()
+              ? "this node has no data, and " + waitsFor()
+              : "this node has lost its data, and " + repairObstacle;
+      return Optional.of(cause + peers + advice());
     }
 
     private String waitsFor() {

@@ -107,7 +107,8 @@ final class NodeLifecycleTest {
   void aNodeWhosePeersAreAllGoneFollowsALeaderThatCanRepairIt() {
     load(Belonging.UNDECIDED);
     on(new Event.Called("n7", Optional.of("the level is too low"), Optional.empty()));
-    assertThat(survey(GRACE).obstacle().orElseThrow()).contains("the level is too low");
+    assertThat(survey(GRACE).obstacle().orElseThrow())
+        .contains("the level is too low", "disaster-recovery.md");
 
     on(new Event.Called("n7", Optional.of(""), Optional.empty()));
 
