@@ -125,11 +125,11 @@ final class Repairer implements Membership.Repairs {
     if (!asked.add(node.id())) {
       return;
     }
+    Optional<String> missingQuorum = RepairRules.missingQuorum(node.id(), now);
     RejoinQuery.Builder query =
         RejoinQuery.newBuilder()
             .setCluster(setup.settings().clusterName())
-            .setRepair(
-                obstacle(false).or(() -> RepairRules.missingQuorum(node.id(), now)).orElse(""))
+            .setRepair(obstacle(false).or(() -> missingQuorum).orElse(""))
             .setListedIncarnation(committedIncarnation(node.id()));
     setup
         .raft()
@@ -154,6 +154,7 @@ final class Repairer implements Membership.Repairs {
                   }
                   if (failure == null
                       && answer.getAwaitsRepair()
+                      && missingQuorum.isEmpty()
                       && obstacle(answer.getFollowsSetAside()).isEmpty()) {
                     request(new Repair(node.id(), answer.getIncarnation()));
                   }

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.testing.LocalCluster.LocalConfigs;
@@ -31,8 +32,15 @@ final class LateFounderTest {
   private static final Duration MAX_WAIT = Duration.ofSeconds(30);
   private static final String APPENDS = "RaftServerImpl.appendEntries";
 
-  /** No log is purged, so the late founder cannot get its data from a snapshot. */
-  private static final Map<String, String> NO_FLUSH = Map.of("storage.flush-interval", "1h");
+  /**
+   * No log is purged, so the late founder cannot get its data from a snapshot. And its failing
+   * appends must not make the leader step down, because no other could be elected.
+   */
+  private static final Map<String, String> SETTINGS =
+      Map.of(
+          "storage.flush-interval", "1h",
+          "raft.election-timeout-min", "1s",
+          "raft.election-timeout-max", "5s");
 
   private final List<StoreServer> nodes = new ArrayList<>();
   private final AtomicBoolean withheld = new AtomicBoolean();
@@ -64,15 +72,15 @@ final class LateFounderTest {
   @Test
   void aRepairThatLacksAQuorumSaysSoAndBlocksNoOtherChange(@TempDir Path directory) {
     String follower = startWithEmptyFounder(directory).nodeId();
-    Membership leader = nodes.get(awaitLeader()).membership();
+    Membership.Repair repair = new Membership.Repair(follower, "second");
 
     // The leader gives its own repairs an hour.
     long deadlineNanos = Ticker.SYSTEM.nanos() + Duration.ofHours(1).toNanos();
-    assertThat(leader.change(new Membership.Repair(follower, "second"), deadlineNanos))
-        .succeedsWithin(MAX_WAIT)
-        .isInstanceOfSatisfying(
-            Membership.Refused.class,
-            refused -> assertThat(refused.message()).contains("Wait for n2 to catch up"));
+    await()
+        .atMost(MAX_WAIT.multipliedBy(2))
+        .until(
+            () -> nodes.get(awaitLeader()).membership().change(repair, deadlineNanos).get(),
+            LateFounderTest::awaitsData);
 
     await().atMost(MAX_WAIT).until(() -> remove("n2") instanceof Membership.Done);
   }
@@ -90,13 +98,20 @@ final class LateFounderTest {
         .atMost(MAX_WAIT)
         .until(
             () -> wiped.whyNotReady().orElse(""), why -> why.contains("Wait for n2 to catch up"));
+    assertThat(remove("unknown"))
+        .as("no attempt to repair is in progress")
+        .isInstanceOfSatisfying(
+            Membership.Refused.class,
+            refused -> assertThat(refused.reason()).isEqualTo(Reason.NOT_FOUND));
+
     CodeInjectionForTesting.remove(APPENDS);
+
     assertThat(wiped.awaitReady(MAX_WAIT.multipliedBy(2))).as("%s", wiped.whyNotReady()).isTrue();
   }
 
   /** Starts three founders, of which n2 gets no entries. Returns the follower that has data. */
   private StoreServer startWithEmptyFounder(Path directory) {
-    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, NO_FLUSH);
+    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, SETTINGS);
     start(configs.get(0));
     start(configs.get(1));
     StoreServer follower = nodes.get(1 - awaitLeader());
