@@ -261,10 +261,12 @@ final class LeaderLostInChangeTest {
       throws InterruptedException {
     int leader = nodes.awaitLeader(MAX_WAIT);
     refused.clear();
+    // A learner may still lack the entries of the previous change.
+    long committed = nodes.node(leader).leadership().standing().commitIndex();
     CodeInjectionForTesting.put(
         APPENDS,
         (local, remote, args) -> {
-          poll(Integer.parseInt(local.toString().substring(1)), args, passes);
+          poll(Integer.parseInt(local.toString().substring(1)), args, committed, passes);
           return false;
         });
     long deadline = Ticker.SYSTEM.nanos() + MAX_WAIT.toNanos();
@@ -273,11 +275,11 @@ final class LeaderLostInChangeTest {
     return leader;
   }
 
-  private void poll(int node, Object[] args, BiPredicate<Integer, Entry> passes) {
+  private void poll(int node, Object[] args, long committed, BiPredicate<Integer, Entry> passes) {
     for (Object arg : args) {
       if (arg instanceof AppendEntriesRequestProto append) {
         for (LogEntryProto entry : append.getEntriesList()) {
-          if (!passes.test(node, kind(entry))) {
+          if (entry.getIndex() > committed && !passes.test(node, kind(entry))) {
             refused.add(node + " " + kind(entry));
             throw new IllegalStateException("the test keeps it from n" + node);
           }
