@@ -70,7 +70,7 @@ final class LateFounderTest {
   }
 
   @Test
-  void aRepairThatLacksAQuorumSaysSoAndBlocksNoOtherChange(@TempDir Path directory) {
+  void aRepairWithoutAQuorumIsRefusedAndBlocksNoOtherChange(@TempDir Path directory) {
     String follower = startWithEmptyFounder(directory).nodeId();
     Membership.Repair repair = new Membership.Repair(follower, "second");
 
