@@ -58,6 +58,8 @@ final class SharedTablesTest {
   private LocalCluster cluster;
   private TlsFiles admin;
   private Channel acme;
+  private RouteClient beta;
+  private RouteClient root;
 
   @BeforeEach
   void start() throws Exception {
@@ -76,7 +78,6 @@ final class SharedTablesTest {
                 "api.max-connections",
                 "" + MAX_CONNECTIONS));
     admin = cluster.admin("root");
-    RouteClient root = keep(connect("admin"));
     for (String tenant : List.of("acme", "beta")) {
       permit("tenant/" + tenant, "");
       permit(
@@ -88,8 +89,10 @@ final class SharedTablesTest {
               .replace("T", tenant));
       permit("grant/" + tenant, "name token:" + tenant + "\nrole " + tenant);
     }
-    root.must("etcdserverpb.Auth/UserAdd", "name: 'login' password: 'example'");
+    keep(connect("admin")).must("etcdserverpb.Auth/UserAdd", "name: 'login' password: 'example'");
     acme = keep(connect("acme")).api();
+    beta = keep(connect("beta"));
+    root = keep(connect("admin"));
   }
 
   @AfterEach
@@ -163,8 +166,6 @@ final class SharedTablesTest {
 
   /** Repeats {@code step} until it returns a refusal, which must be that of acme's share. */
   private void flood(String refusal, Supplier<Optional<String>> step) {
-    RouteClient beta = keep(connect("beta"));
-    RouteClient root = keep(connect("admin"));
     CompletableFuture<String> flood =
         CompletableFuture.supplyAsync(
             () ->
@@ -177,6 +178,7 @@ final class SharedTablesTest {
             task -> new Thread(task).start());
     await()
         .atMost(Duration.ofMinutes(8))
+        .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(500))
         .until(
             () -> {
@@ -268,6 +270,10 @@ final class SharedTablesTest {
 
   @Test
   void connections() {
+    // Clients connect at their first call. The share leaves seven connections free: enough for the
+    // four that open after the flood, but not also for these four.
+    useEveryTable(beta);
+    useEveryTable(root);
     flood(
         "token:acme has used up its share of the 64 connections",
         () ->
