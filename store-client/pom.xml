@@ -7,7 +7,7 @@
   <parent>
     <groupId>dev.stele</groupId>
     <artifactId>stele-parent</artifactId>
-    <version>1.1.0</version>
+    <version>1.2.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>stele-client</artifactId>
