@@ -150,6 +150,50 @@ public interface StoreClient extends AutoCloseable {
   }
 
   /**
+   * Returns the read-write lock of this name, with a TTL of 10 s. Like {@link #lock(String)}, this
+   * sends no request and keeps no state.
+   *
+   * @param name any non-empty string
+   * @throws IllegalArgumentException if the name is empty
+   */
+  default FencedReadWriteLock readWriteLock(String name) {
+    return readWriteLock(name, FencedLock.DEFAULT_TTL);
+  }
+
+  /**
+   * Like {@link #readWriteLock(String)}, with another TTL for the acquisitions through this object.
+   *
+   * @param ttl how long a crashed holder or waiter keeps its place: 500 ms to 24 h
+   * @throws IllegalArgumentException if the name is empty or the TTL is out of range
+   */
+  default FencedReadWriteLock readWriteLock(String name, Duration ttl) {
+    throw new UnsupportedOperationException("this client has no read-write locks");
+  }
+
+  /**
+   * Returns the semaphore of this name, with a TTL of 10 s. Like {@link #lock(String)}, this sends
+   * no request and keeps no state.
+   *
+   * @param name any non-empty string
+   * @param permits the number of concurrent holders, on which all callers must agree
+   * @throws IllegalArgumentException if the name is empty or there is not at least one permit
+   */
+  default FencedSemaphore semaphore(String name, int permits) {
+    return semaphore(name, permits, FencedLock.DEFAULT_TTL);
+  }
+
+  /**
+   * Like {@link #semaphore(String, int)}, with another TTL for the acquisitions through this
+   * object.
+   *
+   * @param ttl how long a crashed holder or waiter keeps its place: 500 ms to 24 h
+   * @throws IllegalArgumentException if the name is empty, or the permits or TTL are out of range
+   */
+  default FencedSemaphore semaphore(String name, int permits, Duration ttl) {
+    throw new UnsupportedOperationException("this client has no semaphores");
+  }
+
+  /**
    * Prepares workers, which process the items of a pool together with any number of other
    * processes.
    *

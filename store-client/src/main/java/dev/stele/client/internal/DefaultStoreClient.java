@@ -12,6 +12,8 @@ import dev.stele.client.ConnectionStatus;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.FencedLock;
+import dev.stele.client.FencedReadWriteLock;
+import dev.stele.client.FencedSemaphore;
 import dev.stele.client.KeptMember;
 import dev.stele.client.Leases;
 import dev.stele.client.Members;
@@ -54,6 +56,7 @@ import dev.stele.client.internal.facts.DefaultFacts;
 import dev.stele.client.internal.facts.FactUpdates;
 import dev.stele.client.internal.lease.DefaultLeases;
 import dev.stele.client.internal.lease.Locks;
+import dev.stele.client.internal.lease.TicketQueues;
 import dev.stele.client.internal.registry.DefaultMembers;
 import dev.stele.client.internal.registry.DefaultServices;
 import dev.stele.client.internal.replica.Informers;
@@ -267,6 +270,16 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public FencedLock lock(String name, Duration ttl) {
     return streaming.get().locks.lock(name, ttl);
+  }
+
+  @Override
+  public FencedReadWriteLock readWriteLock(String name, Duration ttl) {
+    return streaming.get().queues.readWriteLock(name, ttl);
+  }
+
+  @Override
+  public FencedSemaphore semaphore(String name, int permits, Duration ttl) {
+    return streaming.get().queues.semaphore(name, permits, ttl);
   }
 
   @Override
@@ -498,6 +511,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   private void giveUpLeases(Streaming parts) {
     parts.controllers.stopAll();
     parts.leases.stopAcquiring();
+    parts.queues.withdrawAll();
     Consumer<Throwable> failWaits = rpcClient.grants().withdrawAll();
     if (releaseOnClose) {
       parts.leases.releaseAll();
@@ -519,6 +533,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
     private final Informers informers;
     private final DefaultLeases leases;
     private final Locks locks;
+    private final TicketQueues queues;
     private final Members members;
     private final Services services;
     private final Controllers controllers;
@@ -563,6 +578,13 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               leaseScheduler,
               callbackScheduler);
       this.locks = new Locks(leases, client.facts, callbackScheduler);
+      // Not on the user's watch executor, whose threads may be the ones that wait.
+      Endpoints waiters = new Endpoints(settings.endpoints(), nodes, streams, scheduler);
+      this.queues =
+          new TicketQueues(
+              locks,
+              new Watches(
+                  waiters, rpcClient.epochs(), scheduler, incarnations, null, Duration.ZERO));
       rpcClient.outages().onOutage(locks::reportOutage);
       this.services = new DefaultServices(client.facts, watches);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);
@@ -582,6 +604,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
     void close() {
       controllers.close();
       leases.close();
+      queues.close();
       claims.close();
       watches.close();
       replicas.close();

@@ -59,8 +59,8 @@ final class BadArguments extends Column {
           ".* reason: (?!null).*",
           "InformerView.by.* value: .*",
           ".*handOver.* to: .*(slash|segment|control character)",
-          "(StoreClient.lock|ElectorBuilder.address).*(slash|segment|control character)",
-          "StoreClient.lock.*(too long|surrogate)",
+          "(StoreClient.(lock|readWriteLock|semaphore)|ElectorBuilder.address).*(slash|segment|control character)",
+          "StoreClient.(lock|readWriteLock|semaphore).*(too long|surrogate)",
           // These have always meant the default mode, and any state.
           ".* (mode|known): null",
           // The names of watchers are not keys.

@@ -39,6 +39,7 @@ final class Fault {
           "LeaseHandle.lost",
           "LeaseHandle.run",
           "MemberHandle.lease",
+          "Permit.lease",
           "StoreClient.outbox",
           "Watch.closed");
 
@@ -50,7 +51,9 @@ final class Fault {
         "Members.await",
         "FencedLock.lock",
         "FencedLock.lockInterruptibly",
-        "FencedLock.hold"),
+        "FencedLock.hold",
+        "FencedSemaphore.acquire",
+        "FencedSemaphore.acquireUninterruptibly"),
     FORBIDDEN(
         "may not|Forbidden",
         "Cluster.whoAmI",
@@ -112,7 +115,7 @@ final class Fault {
   static boolean needsStore(Method method) {
     boolean blocks =
         method.getExceptionTypes().length > 0
-            || Api.name(method).matches("FencedLock.(lock|tryLock)");
+            || Api.name(method).matches("FencedLock.(lock|tryLock)|FencedSemaphore.tryAcquire");
     return !LOCAL.contains(Api.name(method))
         && (blocks || starts(method) || method.getReturnType() == CompletableFuture.class);
   }

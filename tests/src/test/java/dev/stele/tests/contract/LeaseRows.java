@@ -15,6 +15,8 @@ import dev.stele.client.ClaimHandle;
 import dev.stele.client.Claims;
 import dev.stele.client.FactKey;
 import dev.stele.client.FencedLock;
+import dev.stele.client.FencedReadWriteLock;
+import dev.stele.client.FencedSemaphore;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseInfo;
 import dev.stele.client.LeaseLoss;
@@ -104,6 +106,35 @@ final class LeaseRows {
     assertThat(lock.facts().guards()).containsExactly(held);
     lock.unlock();
     assertThat(lock.isHeldByCurrentThread()).isFalse();
+  }
+
+  static void readWriteLock(Run r) throws Exception {
+    FencedReadWriteLock lock = r.store.readWriteLock(r.name, TTL);
+    assertThat(r.store.readWriteLock(lock.name()).readLock().holdCount()).isZero();
+    try (FencedLock.Hold writing = lock.writeLock().hold()) {
+      r.started(writing.lease()::status);
+      r.running();
+      assertThat(r.witness.readWriteLock(r.name).readLock().tryLock()).isFalse();
+    }
+  }
+
+  static void semaphore(Run r) throws Exception {
+    FencedSemaphore semaphore = r.store.semaphore(r.name, 1, TTL);
+    assertThat(r.store.semaphore(semaphore.name(), 1).permits()).isOne();
+    try (FencedSemaphore.Permit permit = semaphore.tryAcquire().orElseThrow()) {
+      r.started(permit.lease()::status);
+      r.running();
+    }
+    semaphore.tryAcquire(30, TimeUnit.SECONDS).orElseThrow().close();
+    semaphore.acquireUninterruptibly().close();
+    r.assertReplaced(
+        r.together(
+            i -> {
+              try (FencedSemaphore.Permit permit = semaphore.acquire()) {
+                assertThat(permit.token()).isEqualTo(permit.lease().token());
+                await(permit.facts().put(r.key, counter(value(r.stored(r.key)) + 1)));
+              }
+            }));
   }
 
   static void claimByReference(Run r) throws Exception {

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 
 /** A view of one lock, whose state is in {@link Locks}. Immutable. */
-final class DefaultFencedLock implements FencedLock {
+class DefaultFencedLock implements FencedLock {
   private static final Duration MIN_TTL = Duration.ofMillis(500);
   private static final Duration MAX_TTL = Duration.ofHours(24);
 
@@ -32,13 +32,22 @@ final class DefaultFencedLock implements FencedLock {
   private final LeaseOptions options;
 
   DefaultFencedLock(Locks locks, String name, Duration ttl) {
+    this(locks, name, LockNames.leaseName(name), options(ttl));
+  }
+
+  /** A lock whose state in {@link Locks} has the key {@code leaseName}. */
+  DefaultFencedLock(Locks locks, String name, String leaseName, LeaseOptions options) {
+    this.locks = locks;
+    this.name = name;
+    this.leaseName = leaseName;
+    this.options = options;
+  }
+
+  static LeaseOptions options(Duration ttl) {
     if (Objects.requireNonNull(ttl, "ttl").compareTo(MIN_TTL) < 0 || ttl.compareTo(MAX_TTL) > 0) {
       throw new IllegalArgumentException("ttl must be between 500 ms and 24 h, but is " + ttl);
     }
-    this.locks = locks;
-    this.name = name;
-    this.leaseName = LockNames.leaseName(name);
-    this.options = LeaseOptions.ttl(ttl);
+    return LeaseOptions.ttl(ttl);
   }
 
   @Override
@@ -84,12 +93,21 @@ final class DefaultFencedLock implements FencedLock {
       own = null;
     }
     if (own == null) {
-      return new LockWait(locks, leaseName, options, waitNanos, interruptible).acquire();
+      return acquireFirst(new LockWait(locks, leaseName, options, waitNanos, interruptible));
     }
     // A new lease would hide the gap from the outer critical section.
-    checkNotLost(own.lease, own.lease.status());
+    checkNotLost(this, own.lease, own.lease.status());
     own.count = Math.incrementExact(own.count);
     return true;
+  }
+
+  /** Acquires the lock for a thread that does not hold it. */
+  boolean acquireFirst(LockWait wait) throws InterruptedException {
+    return wait.acquire();
+  }
+
+  long tokenOf(LeaseHandle lease) {
+    return lease.token();
   }
 
   @Override
@@ -99,13 +117,18 @@ final class DefaultFencedLock implements FencedLock {
     if (--own.count == 0) {
       leave(own.lease, status);
     }
-    checkNotLost(own.lease, status);
+    checkNotLost(this, own.lease, status);
   }
 
   private void leave(LeaseHandle lease, LeaseStatus status) {
     locks.leave(leaseName);
+    release(locks, this, lease, status);
+  }
+
+  /** Ends a hold of {@code what}, whose lease had this status. */
+  static void release(Locks locks, Object what, LeaseHandle lease, LeaseStatus status) {
     if (status.loss().isEmpty()) {
-      awaitRelease(lease);
+      awaitRelease(locks, what, lease);
     } else if (status.loss().get() == LeaseLoss.EXPIRED) {
       // The store may still have it. The token protects a successor.
       CompletableFuture<?> unused = locks.release(lease);
@@ -113,7 +136,7 @@ final class DefaultFencedLock implements FencedLock {
   }
 
   /** Waits, so that the lock is free when unlock returns, and so that a revocation is reported. */
-  private void awaitRelease(LeaseHandle lease) {
+  private static void awaitRelease(Locks locks, Object what, LeaseHandle lease) {
     CompletableFuture<Optional<Throwable>> failure =
         locks.release(lease).handle((change, thrown) -> Optional.ofNullable(thrown));
     try (BoundedWait wait = new BoundedWait(PendingReleases.WAIT.toNanos())) {
@@ -123,7 +146,7 @@ final class DefaultFencedLock implements FencedLock {
     }
     Throwable cause = failure.getNow(Optional.empty()).map(ApplicationCode::unwrap).orElse(null);
     if (cause instanceof FencedException || cause instanceof WrongEpochException) {
-      throw lost(lease, LeaseLoss.FENCED, String.valueOf(cause.getMessage()));
+      throw lost(what, lease, LeaseLoss.FENCED, String.valueOf(cause.getMessage()));
     }
   }
 
@@ -136,8 +159,8 @@ final class DefaultFencedLock implements FencedLock {
   @Override
   public long token() {
     LeaseHandle lease = lease();
-    checkNotLost(lease, lease.status());
-    return lease.token();
+    checkNotLost(this, lease, lease.status());
+    return tokenOf(lease);
   }
 
   @Override
@@ -179,23 +202,23 @@ final class DefaultFencedLock implements FencedLock {
     return own;
   }
 
-  private void checkNotLost(LeaseHandle lease, LeaseStatus status) {
+  static void checkNotLost(Object what, LeaseHandle lease, LeaseStatus status) {
     if (status.loss().isPresent()) {
-      throw lost(lease, status.loss().get(), status.detail());
+      throw lost(what, lease, status.loss().get(), status.detail());
     }
   }
 
-  private LockLostException lost(LeaseHandle lease, LeaseLoss loss, String detail) {
+  static LockLostException lost(Object what, LeaseHandle lease, LeaseLoss loss, String detail) {
     String why = detail.isEmpty() ? loss.name() : loss + ": " + detail;
     return new LockLostException(
-        "the " + this + " with token " + lease.token() + " is lost: " + why);
+        "the " + what + " with token " + lease.token() + " is lost: " + why);
   }
 
   @Override
   public boolean equals(Object other) {
     return other instanceof DefaultFencedLock that
         && locks.equals(that.locks)
-        && name.equals(that.name);
+        && leaseName.equals(that.leaseName);
   }
 
   @Override
@@ -214,6 +237,11 @@ final class DefaultFencedLock implements FencedLock {
 
     DefaultHold(Ownership ownership) {
       this.ownership = ownership;
+    }
+
+    @Override
+    public long token() {
+      return tokenOf(ownership.lease);
     }
 
     @Override

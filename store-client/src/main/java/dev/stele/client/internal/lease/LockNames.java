@@ -21,13 +21,18 @@ public final class LockNames {
 
   /** See {@link dev.stele.client.FencedLock#leaseName}. */
   public static String leaseName(String name) {
+    return leaseName(name, MAX_BYTES);
+  }
+
+  /** The same mapping, to names that leave room for a suffix. */
+  static String leaseName(String name, int maxBytes) {
     if (Objects.requireNonNull(name, "name").isEmpty()) {
       throw new IllegalArgumentException("the lock name must not be empty");
     }
-    boolean valid = readable(name, MAX_BYTES).equals(name) && !name.endsWith("/");
+    boolean valid = readable(name, maxBytes).equals(name) && !name.endsWith("/");
     return valid && !SUFFIX.matcher(name).find()
         ? name
-        : readable(name, MAX_BYTES - SUFFIX_BYTES) + "~" + hash(name);
+        : readable(name, maxBytes - SUFFIX_BYTES) + "~" + hash(name);
   }
 
   /**

@@ -169,7 +169,8 @@ final class LockWait {
     return lease;
   }
 
-  private LeaseHandle await(CompletableFuture<LeaseHandle> request) throws InterruptedException {
+  /** Waits for a response. If the wait ends first, a lease that is still granted is released. */
+  <T> T await(CompletableFuture<T> request) throws InterruptedException {
     try {
       return interruptible ? request.get(limitNanos - elapsedNanos(), NANOSECONDS) : request.join();
     } catch (ExecutionException | CompletionException e) {
@@ -185,14 +186,20 @@ final class LockWait {
     }
   }
 
-  private static void giveUp(CompletableFuture<LeaseHandle> request) {
+  private static void giveUp(CompletableFuture<?> request) {
     if (!request.cancel(true)) {
-      CompletableFuture<?> unused = request.thenAccept(LeaseHandle::close);
+      CompletableFuture<?> unused =
+          request.thenAccept(
+              late -> {
+                if (late instanceof LeaseHandle lease) {
+                  lease.close();
+                }
+              });
     }
   }
 
   /** Pauses before the next attempt, or throws if there must be none. */
-  private void backOff(SteleException failure, int attempts) throws InterruptedException {
+  void backOff(SteleException failure, int attempts) throws InterruptedException {
     if (locks.leases.isClosed()) {
       throw unavailable("the client is closed", failure);
     }
@@ -221,12 +228,16 @@ final class LockWait {
         "the store did not respond within " + NANOSECONDS.toMillis(limitNanos) + " ms", cause);
   }
 
-  private UnavailableException unavailable(String why, @Nullable Throwable cause) {
+  UnavailableException unavailable(String why, @Nullable Throwable cause) {
     return new UnavailableException(
         Reason.NO_QUORUM, "cannot " + step(name) + ": " + why, null, cause);
   }
 
-  private boolean isOver() {
+  long leftNanos() {
+    return waitNanos - elapsedNanos();
+  }
+
+  boolean isOver() {
     return elapsedNanos() >= waitNanos;
   }
 

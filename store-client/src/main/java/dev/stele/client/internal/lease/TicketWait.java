@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.lease;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.LeaseState;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Selector;
+import dev.stele.client.error.CompactedException;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.concurrent.BoundedWait;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One thread's wait in a queue of {@link Ticket}s. It enters when a linearizable list has its own
+ * ticket, and too few ahead to block it. No ticket can appear ahead later, except in the place of
+ * one that is there. Waiters renew their own leases, so silent ones expire together.
+ */
+final class TicketWait {
+  /** A caller that gives up waits this long for its ticket to go, lest it block the next call. */
+  private static final long LEAVE_NANOS = MILLISECONDS.toNanos(400);
+
+  private final TicketQueues queues;
+  private final Locks locks;
+  private final Request request;
+  private final LockWait wait;
+  private @Nullable LeaseHandle lease;
+
+  /** The keys that can be ahead of {@link #lease}. */
+  private Selector range;
+
+  /** Decides whether a caller may enter. */
+  interface Rule {
+    /** The id for a new ticket. */
+    String newId();
+
+    /** Who keeps the caller out, given the tickets ahead of its own or in the same place. */
+    Blockers blockers(List<Ticket> ahead);
+  }
+
+  /**
+   * What a caller waits for.
+   *
+   * @param queue see {@link Ticket#queue}
+   * @param key its name in {@link Locks} and in the log
+   */
+  record Request(String queue, String key, LeaseOptions options, Rule rule) {}
+
+  TicketWait(TicketQueues queues, Request request, LockWait wait) {
+    this.queues = queues;
+    this.locks = queues.locks;
+    this.request = request;
+    this.wait = wait;
+    this.range = wholeQueue();
+  }
+
+  /** Returns the holder's lease, or null if the caller is still blocked when the wait is over. */
+  @Nullable LeaseHandle acquire() throws InterruptedException {
+    long leaveNanos = LEAVE_NANOS;
+    try {
+      for (int failures = 0; ; failures++) {
+        try {
+          return queue();
+        } catch (CompactedException slowList) {
+          wait.backOff(wait.unavailable("a list of its queue was compacted", slowList), failures);
+        } catch (SteleException failure) {
+          // With a ticket, the wait has started, and this was not its first request.
+          wait.backOff(failure, lease == null ? failures : failures + 1);
+        }
+      }
+    } catch (UnavailableException outage) {
+      leaveNanos = 0;
+      throw outage;
+    } finally {
+      leave(leaveNanos);
+    }
+  }
+
+  private @Nullable LeaseHandle queue() throws InterruptedException {
+    LeaseHandle own = lease == null ? join() : lease;
+    Ticket mine = Ticket.of(own.name(), own.token());
+    while (own.state() != LeaseState.LOST) {
+      List<Ticket> ahead = new ArrayList<>();
+      long revision = list(range, ahead);
+      locks.steps.succeeded(LockWait.step(request.key()));
+      ahead.removeIf(other -> other.position() > mine.position());
+      if (!ahead.contains(mine)) {
+        break;
+      }
+      range = Ticket.through(request.queue(), "", ahead.get(ahead.size() - 1).id());
+      ahead.remove(mine);
+      Blockers blockers = request.rule().blockers(ahead);
+      if (!blockers.block()) {
+        if (own.state() == LeaseState.LOST || !queues.waiting.remove(own)) {
+          break;
+        }
+        return own;
+      }
+      if (wait.isOver() || !awaitChance(own, blockers.nearest(), revision)) {
+        return null;
+      }
+    }
+    leave(0);
+    throw wait.unavailable("the lease of its place in the queue has ended", null);
+  }
+
+  private LeaseHandle join() throws InterruptedException {
+    String name = request.queue() + request.rule().newId();
+    LeaseHandle own = wait.await(locks.leases.acquire(name, request.options()));
+    lease = own;
+    range = wholeQueue();
+    queues.waiting.add(own);
+    return own;
+  }
+
+  /** Returns false if the wait is over, and the store confirms that these still block. */
+  private boolean awaitChance(LeaseHandle own, Blockers nearest, long revision)
+      throws InterruptedException {
+    try (BlockerWatch watch = new BlockerWatch(queues, request, nearest, revision)) {
+      wait.await(watch.chance(own, wait.leftNanos()));
+    }
+    if (!wait.isOver()) {
+      return true;
+    }
+    // Unlike the whole queue, this range is short enough for many waiters that time out together.
+    List<Ticket> left = new ArrayList<>();
+    list(nearest.range(request.queue()), left);
+    return !nearest.among(left).block();
+  }
+
+  /** Adds the tickets in order of their ids, and returns their revision. */
+  private long list(Selector keys, List<Ticket> tickets) throws InterruptedException {
+    int start = Ticket.KIND.length() + request.queue().length();
+    return wait.await(
+            locks
+                .facts
+                .raw()
+                .forEach(
+                    keys,
+                    ListOptions.defaults().withoutBodies(),
+                    fact ->
+                        Ticket.parse(fact.key().text().substring(start), fact.createRevision())
+                            .ifPresent(tickets::add)))
+        .revision();
+  }
+
+  private Selector wholeQueue() {
+    return Selector.prefix(Ticket.KIND + request.queue());
+  }
+
+  /** Releases the ticket, unless the caller has entered with it. */
+  private void leave(long waitNanos) {
+    LeaseHandle own = lease;
+    lease = null;
+    if (own != null && queues.waiting.remove(own)) {
+      CompletableFuture<?> released = locks.release(own);
+      try (BoundedWait bounded = new BoundedWait(waitNanos)) {
+        while (!released.isDone() && bounded.leftNanos() > 0) {
+          bounded.step(released, Long.MAX_VALUE);
+        }
+      }
+    }
+  }
+}
