@@ -435,7 +435,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   private <Q> CompletableFuture<NodeChange> change(
       RpcMethod<Q, ChangeResponse> method, Function<RequestHeader, Q> request) {
     return rpcClient.callInOne(
-        new RpcCall<>(method, Route.LEADER, false, request, Responses::change), Optional.empty());
+        new RpcCall<>(method, Route.LEADER, false, request, Responses::change));
   }
 
   @Override
@@ -468,7 +468,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public CompletableFuture<AppliedReport> awaitApplied(AppliedQuery query) {
-    return rpcClient.callInOne(
+    return rpcClient.callPatiently(
         new RpcCall<>(
             ClusterMethods.AWAIT_APPLIED,
             Route.LEADER,

@@ -17,6 +17,15 @@ import org.jspecify.annotations.Nullable;
 final class Errors {
   private Errors() {}
 
+  /** Ends a waiting call whose place a retry has taken, in the words of release 1.1.0. */
+  static StatusRuntimeException replaced() {
+    StatusRuntimeException unknown = of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN);
+    return unknown
+        .getStatus()
+        .withDescription("a retry with the same session and sequence number has replaced this call")
+        .asRuntimeException(unknown.getTrailers());
+  }
+
   static StatusRuntimeException of(Status.Code code, Reason reason) {
     return of(code, reason.name(), Map.of(), null, null);
   }

@@ -7,6 +7,7 @@ import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
 import dev.stele.client.Leases;
+import dev.stele.client.RetryBudget;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.LeaseHeldException;
 import dev.stele.client.error.OutcomeUnknownException;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.Test;
  */
 final class LeaseAcquireTest {
   private static final LeaseOptions TEN = LeaseOptions.ttl(Duration.ofSeconds(10)).holder("h");
+  private static final LeaseOptions LONG = LeaseOptions.ttl(Duration.ofHours(1)).holder("h");
   private final FakeCluster cluster = new FakeCluster();
 
   @AfterEach
@@ -83,7 +85,7 @@ final class LeaseAcquireTest {
     cluster.a.isSilent().isSilent();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
-        client.leases().acquire("x", TEN.waitingUpTo(Duration.ofSeconds(100)));
+        client.leases().acquire("x", LONG.waitingUpTo(Duration.ofSeconds(100)));
     assertThat(acquisition(0).getWaitMillis()).isEqualTo(45_000);
     assertThat(acquisition(0).getWaitedMillis()).isZero();
 
@@ -100,6 +102,49 @@ final class LeaseAcquireTest {
   }
 
   @Test
+  void waiterRefreshesItsPlaceWithTheSameWrite() {
+    cluster.budget = RetryBudget.none();
+    cluster.a.isSilent().isSilent();
+    CompletableFuture<LeaseHandle> lease =
+        cluster.client("a:1", "b:1").leases().acquire("x", TEN.waitingUpTo(Duration.ofMinutes(1)));
+    pass(5_000);
+    assertThat(lease).isCompleted();
+    assertThat(cluster.b.calls()).isZero();
+    for (int i = 0; i < 3; i++) {
+      assertThat(acquisition(i).getHeader()).isEqualTo(acquisition(0).getHeader());
+      assertThat(acquisition(i).getWaitMillis()).isEqualTo(5_000);
+      assertThat(acquisition(i).getWaitedMillis()).isEqualTo(2_500L * i);
+    }
+  }
+
+  @Test
+  void replacedAttemptLeavesNoDoubt() {
+    cluster.a.delays(cluster.time, 2_501, Errors.replaced());
+    cluster.a.failsAlways(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
+    cluster.time.random = 0.99;
+    CompletableFuture<LeaseHandle> lease =
+        cluster.client("a:1").leases().acquire("x", TEN.waitingUpTo(Duration.ofSeconds(60)));
+    pass(59_000);
+    assertThat(lease).isNotDone();
+    pass(10_000);
+    Failures.of(lease, UnavailableException.class);
+  }
+
+  @Test
+  void waiterWithoutASessionAsksAgainAfterHalfATtl() {
+    cluster.sessions = false;
+    cluster.time.random = 0.99;
+    cluster.a.delays(cluster.time, 5_000, isHeld());
+    CompletableFuture<?> lease =
+        cluster.client("a:1").leases().grant("x", TEN.waitingUpTo(Duration.ofMinutes(1)));
+    pass(4_999);
+    assertThat(cluster.a.calls()).isOne();
+    assertThat(acquisition(0).getWaitMillis()).isEqualTo(5_000);
+    pass(1);
+    assertThat(lease).isCompleted();
+  }
+
+  @Test
   void aNodeThatDoesNotWaitIsNotAskedInALoop() {
     for (int i = 0; i < 1_000; i++) {
       cluster.a.fails(isHeld());
@@ -107,7 +152,7 @@ final class LeaseAcquireTest {
     cluster.time.random = 0.99;
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
-        client.leases().acquire("x", TEN.waitingUpTo(Duration.ofSeconds(10)));
+        client.leases().acquire("x", LONG.waitingUpTo(Duration.ofSeconds(10)));
     assertThat(cluster.a.calls()).isEqualTo(1);
     pass(5_000);
     assertThat(cluster.a.calls()).isBetween(5, 20);
@@ -136,7 +181,7 @@ final class LeaseAcquireTest {
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
-        client.leases().acquire("x", TEN.waitingUpTo(Duration.ofSeconds(10)));
+        client.leases().acquire("x", LONG.waitingUpTo(Duration.ofSeconds(10)));
     pass(1_000);
     assertThat(lease).isCompleted();
     SessionTag first = acquisition(0).getHeader().getSession();

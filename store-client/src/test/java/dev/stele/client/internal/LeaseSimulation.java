@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal;
 
+import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
@@ -15,6 +16,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /** One run of {@link LeaseSimulationTest}, on one thread. */
 final class LeaseSimulation {
@@ -50,6 +52,10 @@ final class LeaseSimulation {
   }
 
   private StoreClient client(double ppm) {
+    return client(ppm, faults);
+  }
+
+  private StoreClient client(double ppm, SimulatedLeaseCall.Faults faults) {
     List<String> endpoints = List.of("a:1", "b:1", "c:1");
     DriftingTime clock =
         new DriftingTime(time, new Random(random.nextLong()), ppm, random.nextLong());
@@ -155,6 +161,69 @@ final class LeaseSimulation {
     }
     time.pass(TimeUnit.SECONDS.toNanos(5));
     return leader.held();
+  }
+
+  /**
+   * Waiters go silent, and so does the holder unless it releases the lease.
+   *
+   * @return the time from the silence or the release until a live waiter behind them has the lease
+   */
+  Duration takeOver(Duration ttl, int silentWaiters, boolean holderReleases) {
+    faults.on = false;
+    SimulatedLeaseCall.Faults zone = new SimulatedLeaseCall.Faults();
+    zone.on = false;
+    LeaseOptions options = LeaseOptions.ttl(ttl).waitingUpTo(Duration.ofHours(1));
+    StoreClient silent = client(0, zone);
+    CompletableFuture<LeaseHandle> holder =
+        (holderReleases ? clients.get(1) : silent).leases().acquire("x", options);
+    for (int i = 0; i < silentWaiters; i++) {
+      time.pass(TimeUnit.MILLISECONDS.toNanos(300 + random.nextInt(500)));
+      asked.add(silent.leases().acquire("x", options));
+    }
+    time.pass(TimeUnit.SECONDS.toNanos(1));
+    CompletableFuture<LeaseHandle> live = clients.get(0).leases().acquire("x", options);
+    time.pass(TimeUnit.MILLISECONDS.toNanos(500 + random.nextInt(50_000)));
+    handles.add(holder.join());
+    zone.cut = node -> true;
+    if (holderReleases) {
+      time.pass(random.nextLong(ttl.toNanos()));
+      holder.join().close();
+    }
+    return timeUntil(live);
+  }
+
+  /**
+   * The leader goes silent and is replaced, just before a waiter arrives or long after.
+   *
+   * @return the time until the waiter has the lease, which is free by then
+   */
+  Duration leaveSilentLeader(Duration ttl, boolean waitsAlready) {
+    faults.on = false;
+    LeaseOptions options = LeaseOptions.ttl(ttl).waitingUpTo(Duration.ofHours(1));
+    CompletableFuture<LeaseGrant> holder =
+        clients.get(0).leases().grant("x", LeaseOptions.ttl(Duration.ofHours(1)));
+    timeUntil(holder);
+    Supplier<CompletableFuture<?>> acquire = () -> clients.get(0).leases().grant("x", options);
+    CompletableFuture<?> early = waitsAlready ? acquire.get() : null;
+    time.pass(TimeUnit.MILLISECONDS.toNanos(500 + random.nextInt(40_000)));
+    int old = leader.leader();
+    faults.cut = node -> node == old;
+    while (leader.leader() == old) {
+      leader.elect();
+    }
+    leader.revoke("x");
+    return timeUntil(early == null ? acquire.get() : early);
+  }
+
+  private Duration timeUntil(CompletableFuture<?> acquisition) {
+    long since = time.nanoTime();
+    for (int i = 0; i < 60_000 && !acquisition.isDone(); i++) {
+      time.pass(TimeUnit.MILLISECONDS.toNanos(10));
+    }
+    if (!acquisition.isDone() || acquisition.isCompletedExceptionally()) {
+      violations.add("the lease was not acquired: " + acquisition);
+    }
+    return Duration.ofNanos(time.nanoTime() - since);
   }
 
   /** Without faults nothing that is held gets lost; gives how many leases were. */

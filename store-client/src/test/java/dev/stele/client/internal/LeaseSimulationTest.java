@@ -4,6 +4,7 @@ package dev.stele.client.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.testsupport.Seeds;
+import java.time.Duration;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -52,6 +53,30 @@ final class LeaseSimulationTest {
       assertThat(simulation.violations()).as("seed %d", seed).isEmpty();
     }
     assertThat(kept).isGreaterThan(SEEDS / 4);
+  }
+
+  @Test
+  void silentWaitersCostOneTtlTogether() {
+    for (long seed = FIRST; seed < FIRST + SEEDS / 10; seed++) {
+      LeaseSimulation simulation = new LeaseSimulation(seed, 1, 0);
+      Duration ttl = Duration.ofSeconds(1 + Math.floorMod(seed, 15));
+      assertThat(simulation.takeOver(ttl, 10, seed % 2 == 0))
+          .as("seed %d", seed)
+          .isLessThan(ttl.plusMillis(500));
+      assertThat(simulation.violations()).as("seed %d", seed).isEmpty();
+    }
+  }
+
+  @Test
+  void waiterLeavesASilentLeaderAfterAThirdOfTheRequestTimeout() {
+    for (long seed = FIRST; seed < FIRST + SEEDS / 10; seed++) {
+      LeaseSimulation simulation = new LeaseSimulation(seed, 1, 0);
+      Duration ttl = Duration.ofSeconds(1L << Math.floorMod(seed, 9));
+      assertThat(simulation.leaveSilentLeader(ttl, seed % 2 == 0))
+          .as("seed %d", seed)
+          .isLessThan(Duration.ofMillis(2_100));
+      assertThat(simulation.violations()).as("seed %d", seed).isEmpty();
+    }
   }
 
   @Test

@@ -17,7 +17,9 @@ import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.SessionTag;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
@@ -43,12 +45,15 @@ final class SimulatedLeader {
 
   private record Write(com.google.protobuf.ByteString session, long sequence) {}
 
+  private record Waiter(AcquireLeaseRequest request, long placeNanos, Reply reply) {}
+
   private final SimulatedTime time;
   private final Random random;
   private final double ttlShare;
   private final BiConsumer<String, Long> takenAway;
   private final Map<String, Held> held = new HashMap<>();
   private final Map<Write, Object> decided = new HashMap<>();
+  private final Map<Write, Waiter> queued = new LinkedHashMap<>();
   private long revision = 10;
   private int leader;
   private int term = 1;
@@ -83,7 +88,12 @@ final class SimulatedLeader {
   void elect() {
     leader = random.nextInt(3);
     term++;
+    queued.clear();
     held.replaceAll((name, lease) -> given(lease.lease(), lease.ttlMillis()));
+  }
+
+  void revoke(String name) {
+    end(held.get(name));
   }
 
   ResponseHeader header(int node) {
@@ -122,6 +132,7 @@ final class SimulatedLeader {
   void handle(Object message, Reply reply) {
     if (message instanceof AcquireLeaseRequest acquire) {
       long until = time.nanoTime() + TimeUnit.MILLISECONDS.toNanos(acquire.getWaitMillis());
+      enqueue(acquire, reply);
       acquire(acquire, until, term, reply);
     } else if (message instanceof ReleaseLeaseRequest release) {
       release(release, reply);
@@ -145,9 +156,38 @@ final class SimulatedLeader {
     }
   }
 
-  private void acquire(AcquireLeaseRequest request, long untilNanos, int inTerm, Reply reply) {
+  private static Write write(AcquireLeaseRequest request) {
     SessionTag tag = request.getHeader().getSession();
-    Write write = new Write(tag.getId(), tag.getSequence());
+    return new Write(tag.getId(), tag.getSequence());
+  }
+
+  private void enqueue(AcquireLeaseRequest request, Reply reply) {
+    if (request.getWaitMillis() > 0 && !decided.containsKey(write(request))) {
+      long place = time.nanoTime() - TimeUnit.MILLISECONDS.toNanos(request.getWaitedMillis());
+      Waiter earlier = queued.get(write(request));
+      queued.put(
+          write(request),
+          new Waiter(request, earlier == null ? place : earlier.placeNanos(), reply));
+      if (earlier != null) {
+        earlier.reply().refuse(Errors.replaced());
+      }
+    }
+  }
+
+  /** Whether no other caller has waited longer for the same lease. */
+  private boolean isFirst(AcquireLeaseRequest request) {
+    queued
+        .entrySet()
+        .removeIf(it -> it.getValue().reply().isGone() || decided.containsKey(it.getKey()));
+    return queued.values().stream()
+        .filter(it -> it.request().getName().equals(request.getName()))
+        .min(Comparator.comparingLong(Waiter::placeNanos))
+        .map(first -> write(first.request()).equals(write(request)))
+        .orElse(true);
+  }
+
+  private void acquire(AcquireLeaseRequest request, long untilNanos, int inTerm, Reply reply) {
+    Write write = write(request);
     if (decided.get(write) instanceof AcquireLeaseResponse stored) {
       reply.answer(stored.toBuilder().setHeader(header(leader)).setDuplicate(true).build());
       return;
@@ -157,7 +197,8 @@ final class SimulatedLeader {
       reply.refuse(refusal);
     } else if (inTerm != term) {
       reply.refuse(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
-    } else if (!held.containsKey(request.getName())) {
+    } else if (!held.containsKey(request.getName())
+        && (time.nanoTime() >= untilNanos || isFirst(request))) {
       revision++;
       LeaseRef lease = LeaseRef.newBuilder().setName(request.getName()).setToken(revision).build();
       held.put(request.getName(), given(lease, request.getTtlMillis()));
@@ -179,7 +220,8 @@ final class SimulatedLeader {
       time.schedule(
           TimeUnit.MILLISECONDS.toNanos(5 + random.nextInt(50)),
           () -> {
-            if (!reply.isGone()) {
+            Waiter latest = queued.get(write);
+            if (!reply.isGone() && (latest == null || latest.reply() == reply)) {
               acquire(request, untilNanos, inTerm, reply);
             }
           });

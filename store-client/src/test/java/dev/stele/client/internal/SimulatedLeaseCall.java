@@ -15,6 +15,7 @@ import io.grpc.StatusRuntimeException;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,10 +40,14 @@ final class SimulatedLeaseCall<Q, A> extends ClientCall<Q, A> {
   private long lastThere;
   private long lastBack;
   private boolean cancelled;
+  private boolean answered;
 
   /** Whether faults are on. */
   static final class Faults {
     boolean on = true;
+
+    /** The nodes whose connections carry nothing, not even a cancellation or a reset. */
+    IntPredicate cut = node -> false;
   }
 
   private SimulatedLeaseCall(
@@ -213,24 +218,25 @@ final class SimulatedLeaseCall<Q, A> extends ClientCall<Q, A> {
 
     @Override
     public boolean isGone() {
-      return cancelled;
+      return cancelled || answered;
     }
   }
 
   private void refuse(StatusRuntimeException error) {
+    answered = true;
     back(() -> close(error.getStatus(), error.getTrailers()));
   }
 
   private void there(Runnable arrival) {
     lastThere = Math.max(lastThere, time.nanoTime() + delayNanos());
-    if (!silent) {
+    if (!silent && !faults.cut.test(node)) {
       time.schedule(lastThere - time.nanoTime(), arrival);
     }
   }
 
   private void back(Runnable arrival) {
     lastBack = Math.max(lastBack, time.nanoTime() + delayNanos());
-    if (!silent) {
+    if (!silent && !faults.cut.test(node)) {
       time.schedule(lastBack - time.nanoTime(), arrival);
     }
   }
@@ -255,7 +261,7 @@ final class SimulatedLeaseCall<Q, A> extends ClientCall<Q, A> {
 
   @Override
   public void cancel(@Nullable String reason, @Nullable Throwable cause) {
-    cancelled = true;
+    cancelled = !faults.cut.test(node);
     close(Status.CANCELLED.withDescription(reason), null);
   }
 

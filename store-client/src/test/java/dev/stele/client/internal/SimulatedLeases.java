@@ -18,6 +18,7 @@ import dev.stele.proto.v1.ReleaseLeaseResponse;
 import dev.stele.proto.v1.RenewLeaseRequest;
 import dev.stele.proto.v1.RenewLeaseResponse;
 import dev.stele.proto.v1.Renewal;
+import dev.stele.proto.v1.RequestHeader;
 import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -103,12 +104,28 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
         new Waiter(
             request, (ServerCallStreamObserver<AcquireLeaseResponse>) observer, Context.current());
     waiter.observer().setOnCancelHandler(() -> waiters.remove(waiter));
-    waiters.add(waiter);
+    enqueue(waiter);
     serveWaiters();
     if (waiters.contains(waiter)) {
       store.time.scheduleUnnoticed(
           TimeUnit.MILLISECONDS.toNanos(request.getWaitMillis()), () -> giveUp(waiter));
     }
+  }
+
+  private void enqueue(Waiter waiter) {
+    for (int i = 0; i < waiters.size(); i++) {
+      if (isSameWrite(waiters.get(i).request().getHeader(), waiter.request().getHeader())) {
+        waiters.set(i, waiter).observer().onError(Errors.replaced());
+        return;
+      }
+    }
+    waiters.add(waiter);
+  }
+
+  private static boolean isSameWrite(RequestHeader one, RequestHeader other) {
+    return one.hasSession()
+        && one.getSession().getId().equals(other.getSession().getId())
+        && one.getSession().getSequence() == other.getSession().getSequence();
   }
 
   private void giveUp(Waiter waiter) {

@@ -80,6 +80,24 @@ public final class CallerQuotas {
    */
   public Optional<Verdict.OverBudget> take(
       Principal caller, Rights rights, Footprint footprint, Consumer<Runnable> reserved) {
+    Optional<Verdict.OverBudget> over =
+        takeLease(caller, rights, footprint, reserved)
+            .or(
+                () ->
+                    rights
+                        .limit(CallerLimit.Of.WRITES)
+                        .flatMap(limit -> write(caller, rights, limit)));
+    if (over.isPresent() || rights.tenants().byName().size() == 0) {
+      return over;
+    }
+    over = tenantWrite(rights.tenants(), bytesByTenant(rights, footprint));
+    over.ifPresent(it -> accesses.denied(caller.name(), it.message()));
+    return over;
+  }
+
+  /** The part of {@link #take} for a refresh of a waiting write, whose rate is already charged. */
+  public Optional<Verdict.OverBudget> takeLease(
+      Principal caller, Rights rights, Footprint footprint, Consumer<Runnable> reserved) {
     Optional<String> lease = footprint.acquiredLease();
     if (lease.isPresent() && rights.limit(CallerLimit.Of.LEASES).isPresent()) {
       Optional<String> why = reserve(caller, rights, lease.get());
@@ -95,14 +113,7 @@ public final class CallerQuotas {
             }
           });
     }
-    Optional<Verdict.OverBudget> over =
-        rights.limit(CallerLimit.Of.WRITES).flatMap(limit -> write(caller, rights, limit));
-    if (over.isPresent() || rights.tenants().byName().size() == 0) {
-      return over;
-    }
-    over = tenantWrite(rights.tenants(), bytesByTenant(rights, footprint));
-    over.ifPresent(it -> accesses.denied(caller.name(), it.message()));
-    return over;
+    return Optional.empty();
   }
 
   /** Counts a request for {@code lease}, or returns why it exceeds the limit. */

@@ -59,6 +59,7 @@ final class LeaseWaitQueues {
         .ifPresent(
             earlier -> {
               byDeadline.remove(earlier);
+              waiter.succeed(earlier);
               effects.answer(earlier, new Turn.Replaced());
             });
     if (queue.length() >= LeaseRequests.MAX_WAITERS) {

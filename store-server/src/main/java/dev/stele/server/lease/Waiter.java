@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 class Waiter extends CompletableFuture<LeaseRequests.Turn> {
   private final String name;
   private final Optional<Write> write;
-  private final long placeNanos;
+  private long placeNanos;
   private final long deadlineNanos;
   private long sequence;
 
@@ -37,6 +37,13 @@ class Waiter extends CompletableFuture<LeaseRequests.Turn> {
 
   long placeNanos() {
     return placeNanos;
+  }
+
+  /** Keeps the place of an earlier attempt, however long this one took to arrive. */
+  void succeed(Waiter earlier) {
+    if (earlier.placeNanos - placeNanos < 0) {
+      placeNanos = earlier.placeNanos;
+    }
   }
 
   long deadlineNanos() {

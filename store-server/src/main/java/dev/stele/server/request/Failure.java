@@ -35,6 +35,12 @@ public record Failure(
   /** Key in {@link #details}: the leader's address for clients. */
   public static final String LEADER_ENDPOINT = "leaderEndpoint";
 
+  /** Ends a waiting call that its client has refreshed. Clients recognize the message. */
+  public static final Failure REPLACED =
+      of(
+          Reason.OUTCOME_UNKNOWN,
+          "a retry with the same session and sequence number has replaced this call");
+
   public Failure {
     details = Collections.unmodifiableSortedMap(details);
   }

@@ -23,6 +23,11 @@ public interface ProposalGate {
     return Optional.empty();
   }
 
+  /** Whether an earlier attempt of the same write waits here, which this one will replace. */
+  default boolean isQueued() {
+    return false;
+  }
+
   /** The gate's answer. */
   sealed interface Permit {}
 

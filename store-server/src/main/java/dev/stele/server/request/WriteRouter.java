@@ -292,7 +292,11 @@ public final class WriteRouter {
           return forbidden.map(Verdict.Refused::new);
         }
         charged = true;
-        return quotas.take(caller, own, footprint, this::reserved).map(over -> over);
+        Optional<Verdict.OverBudget> over =
+            gate.filter(ProposalGate::isQueued).isPresent()
+                ? quotas.takeLease(caller, own, footprint, this::reserved)
+                : quotas.take(caller, own, footprint, this::reserved);
+        return over.map(it -> it);
       }
     }
 

@@ -151,6 +151,19 @@ final class WaitingTest {
   }
 
   @Test
+  void delayedRefreshKeepsItsPlace() {
+    Waiter first = bench.waits("held", 0, 5_000, tag(1, 4, 2));
+    bench.pass(1);
+    Waiter second = bench.waits("held", 0, 5_000, tag(2, 4, 2));
+    bench.pass(2_500);
+    Waiter refreshed = bench.waits("held", 2_400, 5_000, tag(1, 4, 2));
+    bench.lessor.leave(first);
+    free("held");
+    assertThat(hasTurn(refreshed)).isTrue();
+    assertThat(second).isNotDone();
+  }
+
+  @Test
   void anotherSequenceOfTheSameSessionIsAnotherWrite() {
     Waiter first = bench.waits("held", 0, 5_000, tag(1, 4, 2));
     assertThat(bench.waits("held", 0, 5_000, tag(1, 5, 2))).isNotDone();

@@ -15,7 +15,11 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   private final Request<Q, A, R> request;
   private final EndpointConnection endpoint;
   private final EpochTracker.Known sentUnder;
+  private final boolean probed;
   private long startedNanos;
+
+  /** Whether a later attempt was sent to take its place at the same node. */
+  boolean refreshed;
 
   private Attempt(
       Request<Q, A, R> request,
@@ -32,6 +36,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
     this.request = request;
     this.endpoint = endpoint;
     this.sentUnder = sentUnder;
+    this.probed = request.probed;
   }
 
   /**
@@ -125,6 +130,16 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   @Override
   protected boolean waits() {
     return request.waits;
+  }
+
+  @Override
+  protected boolean isProbed() {
+    return probed;
+  }
+
+  @Override
+  protected void probed(ResponseHeader header) {
+    request.execute(() -> request.probed(this, header));
   }
 
   @Override

@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * same sequence number, until its outcome is known or it times out. A write without a session is
  * retried only if the last attempt certainly changed nothing.
  *
+ * <p>A write that waits in a queue is refreshed: it is sent again at intervals, and each attempt
+ * takes the place of the last. This tells the node that the client is still there.
+ *
  * <p>The state changes only inside {@link #execute}.
  */
 final class Request<Q, A, R> extends ResponseFuture<R> {
@@ -48,12 +51,16 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   /** How often a request checks {@link RpcCall.Timing#isReady}. */
   private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
+  /** No refresh is sent while this many attempts are unanswered. */
+  private static final int MAX_UNANSWERED = 4;
+
   private static final Log LOG = Log.of(Request.class);
 
   private final RpcClient rpcClient;
   private final RpcCall<Q, A, R> rpcCall;
   private final long deadlineNanos;
   private final long minRetryNanos;
+  private final long stallNanos;
   private final long readyByNanos;
   private final Executor callbacks;
   private final @Nullable WriteQueue writeQueue;
@@ -67,6 +74,12 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   /** Whether the node may hold this request until its timeout. Set before the first attempt. */
   boolean waits;
 
+  /** Whether new attempts stall only if their node is silent. Set before the first attempt. */
+  boolean probed;
+
+  /** The interval between refreshes; 0 for none. Set before the first attempt. */
+  long refreshNanos;
+
   private final SynchronizationContext steps =
       new SynchronizationContext((thread, fault) -> fail(fault));
 
@@ -77,7 +90,6 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   private @Nullable Attempt<Q, A, R> current;
 
   private Phase phase = Phase.TRYING;
-  private long stallNanos;
   private int attempts;
   private boolean owesToken;
   private boolean reopened;
@@ -190,12 +202,12 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
       rpcClient.later(this, READY_POLL_NANOS);
       return;
     }
-    start(now, leftNanos);
+    attempts++;
+    start(retries.next(now), now);
   }
 
-  private void start(long now, long leftNanos) {
-    attempts++;
-    EndpointConnection endpoint = retries.next(now);
+  private void start(EndpointConnection endpoint, long now) {
+    long leftNanos = deadlineNanos - now;
     SessionSequence entered = place;
     EpochTracker.Known known = entered == null ? rpcClient.epochs().known() : entered.known();
     boolean once = rpcCall.method().write() && entered == null;
@@ -203,6 +215,34 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
     inFlight.add(attempt);
     current = attempt;
     attempt.start(now, leftNanos, once ? leftNanos : stallNanos);
+    if (refreshNanos > 0 && !once) {
+      refreshLater(attempt);
+    }
+  }
+
+  private void refreshLater(Attempt<Q, A, R> attempt) {
+    rpcClient.scheduler().schedule(refreshNanos, () -> execute(() -> refresh(attempt)));
+  }
+
+  /** A refresh is no retry: it blames no node, and takes nothing from the retry budget. */
+  private void refresh(Attempt<Q, A, R> attempt) {
+    long now = rpcClient.scheduler().nanoTime();
+    if (attempt != current || refreshNanos == 0 || deadlineNanos - now < minRetryNanos) {
+      return;
+    }
+    if (inFlight.size() >= MAX_UNANSWERED) {
+      refreshLater(attempt);
+      return;
+    }
+    attempt.refreshed = true;
+    start(attempt.endpoint(), now);
+  }
+
+  /** A client that only waits gets no other response from which to learn of a new leader. */
+  void probed(Attempt<Q, A, R> attempt, ResponseHeader header) {
+    if (!attempt.sentUnder().header().getClusterId().isEmpty()) {
+      rpcClient.endpoints().observe(attempt.endpoint(), header);
+    }
   }
 
   /** Called when the write gets a session slot. */
@@ -310,7 +350,8 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
     execute(
         () -> {
           // The node no longer holds the request, so silence now means a stall.
-          stallNanos = rpcClient.stallNanos();
+          probed = false;
+          refreshNanos = 0;
           if (current != null) {
             expedited = true;
             current.cancel();
@@ -334,7 +375,11 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** An attempt makes no progress. It continues, and the next one starts as after a failure. */
   void stalled(Attempt<Q, A, R> attempt) {
-    if (attempt != current) {
+    // Refreshes may follow each other too fast for the last one to stall.
+    boolean stallsCurrent =
+        attempt == current
+            || (attempt.refreshed && current != null && current.endpoint() == attempt.endpoint());
+    if (!stallsCurrent) {
       return;
     }
     current = null;
@@ -366,6 +411,12 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
       if (reopens(failure)) {
         return;
       }
+    }
+    if (!wasCurrent && failure.isReplaced()) {
+      if (phase == Phase.DRAINING) {
+        drain();
+      }
+      return;
     }
     CallFailure weighed = weigh(failure);
     // The stalled attempt may itself have used up the limit.
@@ -416,7 +467,8 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
       return;
     }
     lastFailure = failure;
-    overtaken.forEach(Attempt::cancel);
+    // A refreshed attempt ends soon by itself, with a known outcome.
+    overtaken.stream().filter(it -> !it.refreshed).toList().forEach(Attempt::cancel);
     drain();
   }
 

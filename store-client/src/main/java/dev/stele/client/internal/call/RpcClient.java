@@ -71,7 +71,7 @@ public final class RpcClient implements AutoCloseable {
 
   /** Sends a request. */
   public <Q, A, R> CompletableFuture<R> call(RpcCall<Q, A, R> rpcCall) {
-    return call(rpcCall, timeoutNanos, stallNanos(), writeQueue);
+    return send(request(rpcCall, timeoutNanos, stallNanos(), writeQueue));
   }
 
   /** Sends a request that gives up a lease or a claim, which closing and exiting wait for. */
@@ -79,37 +79,52 @@ public final class RpcClient implements AutoCloseable {
     return releases.add(call(rpcCall));
   }
 
+  /** Sends a request that is never hedged. */
+  public <Q, A, R> CompletableFuture<R> callInOne(RpcCall<Q, A, R> rpcCall) {
+    return send(request(rpcCall, timeoutNanos, timeoutNanos, writeQueue));
+  }
+
   /**
-   * Sends a request that may take as long as its timeout. One attempt may use all of that time.
+   * Sends a request that the node may hold until its timeout. It is hedged only if the node is
+   * silent.
    *
    * @param timeout empty: the client's request timeout
    */
-  public <Q, A, R> CompletableFuture<R> callInOne(
+  public <Q, A, R> CompletableFuture<R> callPatiently(
       RpcCall<Q, A, R> rpcCall, Optional<Duration> timeout) {
     long givenNanos = timeout.map(Duration::toNanos).orElse(timeoutNanos);
-    return call(rpcCall, givenNanos, givenNanos, writeQueue);
+    Request<Q, A, R> request = request(rpcCall, givenNanos, stallNanos(), writeQueue);
+    request.probed = true;
+    return send(request);
   }
 
   /**
    * Sends a write that the node may hold until its timeout. Such writes use separate sessions: in a
    * shared one, a waiting write would soon block the fast writes behind it, because a session has a
    * limited window of sequence numbers.
+   *
+   * @param refreshNanos the interval at which it is sent again, if it has a session; 0 for never
    */
   public <Q, A, R> CompletableFuture<R> callWithLongTimeout(
-      RpcCall<Q, A, R> rpcCall, long givenNanos) {
-    return call(rpcCall, givenNanos, givenNanos, waitingWriteQueue);
+      RpcCall<Q, A, R> rpcCall, long givenNanos, long refreshNanos) {
+    Request<Q, A, R> request = request(rpcCall, givenNanos, stallNanos(), waitingWriteQueue);
+    request.waits = true;
+    request.probed = true;
+    request.refreshNanos = refreshNanos;
+    return send(request);
   }
 
-  private <Q, A, R> CompletableFuture<R> call(
+  private <Q, A, R> Request<Q, A, R> request(
       RpcCall<Q, A, R> rpcCall, long givenNanos, long stallNanos, Part<WriteQueue> queue) {
     // The time spent loading Netty does not count against the request timeout.
     endpoints.prepare();
     long deadlineNanos = scheduler.nanoTime() + givenNanos;
     WriteQueue entered = sessions && rpcCall.method().write() ? queue.get() : null;
-    Request<Q, A, R> request =
-        new Request<>(this, rpcCall, deadlineNanos, stallNanos, callbacks, entered);
-    request.waits = queue == waitingWriteQueue;
-    metrics.observe(rpcCall.method(), request);
+    return new Request<>(this, rpcCall, deadlineNanos, stallNanos, callbacks, entered);
+  }
+
+  private <R> CompletableFuture<R> send(Request<?, ?, R> request) {
+    metrics.observe(request.rpcCall().method(), request);
     request.begin();
     return request;
   }

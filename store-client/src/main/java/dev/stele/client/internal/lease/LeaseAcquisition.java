@@ -272,7 +272,9 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
                   () -> isDone() ? beganNanos : until,
                   slice + graceNanos);
       inFlight = request;
-      handled = request.whenComplete((grant, failure) -> ended(until, grant, failure));
+      // Without a refresh, the request ends with its first attempt.
+      long soonest = until - Math.max(0, slice - LeaseRpc.attemptNanos(options));
+      handled = request.whenComplete((grant, failure) -> ended(soonest, grant, failure));
       if (isDone()) {
         leave();
       }

@@ -64,7 +64,15 @@ final class LeaseRpc {
   }
 
   /**
-   * Requests a lease and waits for it.
+   * How long one attempt may wait in the queue. The attempts of a waiter that has gone silent end
+   * before the lease of a holder that went silent with it, so the waiter does not get the lease.
+   */
+  static long attemptNanos(LeaseOptions options) {
+    return options.ttl().toNanos() / 2;
+  }
+
+  /**
+   * Requests a lease and waits for it. Each attempt is refreshed halfway through its wait.
    *
    * @param beganNanos when the caller started waiting
    * @param untilNanos until when the node may hold the request; called for each attempt
@@ -79,18 +87,21 @@ final class LeaseRpc {
       long beganNanos,
       LongSupplier untilNanos,
       long givenNanos) {
+    long attemptNanos = attemptNanos(options);
+    boolean refreshes = options.longestWait().toNanos() > attemptNanos;
     return rpcClient.callWithLongTimeout(
         acquisition(
             header -> {
               long now = sent.note();
               long leftNanos = Math.max(0, untilNanos.getAsLong() - now);
               return request(header, name, holder, options)
-                  .setWaitMillis(TimeUnit.NANOSECONDS.toMillis(leftNanos))
+                  .setWaitMillis(TimeUnit.NANOSECONDS.toMillis(Math.min(leftNanos, attemptNanos)))
                   .setWaitedMillis(TimeUnit.NANOSECONDS.toMillis(now - beganNanos + waitedNanos))
                   .build();
             },
             sent),
-        givenNanos);
+        givenNanos,
+        refreshes ? attemptNanos / 2 : 0);
   }
 
   private static RpcCall<AcquireLeaseRequest, AcquireLeaseResponse, Grant> acquisition(

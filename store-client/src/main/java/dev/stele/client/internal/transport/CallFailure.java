@@ -52,6 +52,10 @@ public record CallFailure(
     boolean endpointFailed,
     String leaderEndpoint,
     long retryAfterNanos) {
+  /** Every release ends a waiting call with this text when a retry takes its place. */
+  private static final String REPLACED =
+      "a retry with the same session and sequence number has replaced this call";
+
   /** A failure after which neither another attempt nor another endpoint helps. */
   public static CallFailure last(SteleException exception) {
     return new CallFailure(exception, false, false, "", 0);
@@ -62,6 +66,12 @@ public record CallFailure(
     return exception instanceof UnavailableException
         || exception instanceof OutcomeUnknownException
         || exception instanceof CorruptException;
+  }
+
+  /** Whether the attempt had no effect, because another one took its place in a lease's queue. */
+  public boolean isReplaced() {
+    return exception instanceof OutcomeUnknownException
+        && String.valueOf(exception.getMessage()).startsWith(REPLACED);
   }
 
   static CallFailure lastAndEndpointFailed(SteleException exception) {

@@ -85,6 +85,7 @@ public final class EndpointConnection {
       ManagedChannel channel,
       CallPipeline together,
       StallDetector stalls,
+      NodeProbe probe,
       int identity,
       @Nullable Open earlier) {}
 
@@ -167,7 +168,9 @@ public final class EndpointConnection {
     call.identity = factory.identity();
     Open there = open();
     call.pipeline = call.codec == null ? null : there.together;
-    if (stallNanos < timeoutNanos) {
+    if (stallNanos < timeoutNanos && call.isProbed()) {
+      there.probe.add(call, stallNanos);
+    } else if (stallNanos < timeoutNanos) {
       there.stalls.add(call, stallNanos);
     }
     if (call.codec != null) {
@@ -347,7 +350,8 @@ public final class EndpointConnection {
       TransportThread loop = connection.loop();
       Open before = there == null ? null : retired(there);
       StallDetector stalls = new StallDetector(loop, scheduler);
-      there = new Open(channel, pipeline(channel, loop, stalls), stalls, identity, before);
+      NodeProbe probe = new NodeProbe(this, loop, scheduler);
+      there = new Open(channel, pipeline(channel, loop, stalls), stalls, probe, identity, before);
       open = there;
     }
     return there;
@@ -363,7 +367,7 @@ public final class EndpointConnection {
     }
     there.together.finish();
     there.channel.shutdown();
-    return new Open(there.channel, there.together, there.stalls, there.identity, null);
+    return new Open(there.channel, there.together, there.stalls, there.probe, there.identity, null);
   }
 
   private CallPipeline pipeline(
@@ -423,7 +427,7 @@ public final class EndpointConnection {
       }
       ClientCall<Q, A> created = newCall(there.channel, call.method, options);
       if (call.waits() && there.channel.getState(false) != ConnectivityState.READY) {
-        // A wait has no stall timeout, but a paused node accepts a connection and says nothing.
+        // A paused node accepts a connection and says nothing, and not every wait is hedged.
         scheduler.schedule(
             2 * factory.connectTimeoutNanos(),
             () -> there.together.onLoop(() -> cancelUnlessSent(created)));

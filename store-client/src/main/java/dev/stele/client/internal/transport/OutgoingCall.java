@@ -110,6 +110,14 @@ public abstract class OutgoingCall<Q, A> {
     return false;
   }
 
+  /** Whether silence is expected, so that the call stalls only if a {@link NodeProbe} fails. */
+  protected boolean isProbed() {
+    return false;
+  }
+
+  /** The node that holds this call has answered a probe. */
+  protected void probed(ResponseHeader header) {}
+
   /** A bug: this client's own code threw an exception. */
   protected abstract void threw(Throwable fault);
 

@@ -69,6 +69,10 @@ final class StallDetector extends ClientStreamTracer.Factory {
     }
   }
 
+  synchronized @Nullable OutgoingCall<?, ?> oldest() {
+    return calls.isEmpty() ? null : calls.iterator().next();
+  }
+
   void progressed() {
     progressNanos = scheduler.nanoTime();
   }

@@ -261,6 +261,9 @@ public final class LeasesService {
     /** Writes that have reached their turn and await the log's decision. */
     private final Map<Attempt, LeaseRequests.Turn.Yours> deciding = new ConcurrentHashMap<>();
 
+    /** The latest attempt of each write that waits for its turn. */
+    private final Map<Attempt, Wait> queued = new ConcurrentHashMap<>();
+
     private final Function<Caller, Share> shares;
     private final SharedSlots waiters = new SharedSlots(LeaseRequests.MAX_WAITERS_ALL);
 
@@ -296,6 +299,14 @@ public final class LeasesService {
       }
 
       @Override
+      public boolean isQueued() {
+        return attempt
+            .map(queued::get)
+            .filter(earlier -> earlier.acquire.command().equals(acquire.command()))
+            .isPresent();
+      }
+
+      @Override
       public Optional<Granted> tryPermit(Call call) {
         return leases
             .tryTurn(acquire.command().name(), acquire.tag(), endNanos(call))
@@ -318,6 +329,7 @@ public final class LeasesService {
                           share.refusal(LeaseRequests.MAX_WAITERS_ALL, "waiters for leases"))
                       .retryAfter(retryDelay.refuse(ticker.nanos(), 1))));
         }
+        attempt.ifPresent(write -> queued.put(write, this));
         CompletableFuture<LeaseRequests.Turn> turn =
             leases.awaitTurn(
                 acquire.command().name(),
@@ -330,6 +342,7 @@ public final class LeasesService {
             turn.whenComplete(
                 (given, left) -> {
                   waiters.giveBack(share);
+                  attempt.ifPresent(write -> queued.remove(write, this));
                   if (given == null) {
                     permit.cancel(false);
                   } else {
@@ -359,10 +372,7 @@ public final class LeasesService {
                   .retryAfter(retryDelay.refuse(ticker.nanos(), 1)));
         }
         if (turn instanceof LeaseRequests.Turn.Replaced) {
-          return new Denied(
-              Failure.of(
-                  Reason.OUTCOME_UNKNOWN,
-                  "a retry with the same session and sequence number has replaced this call"));
+          return new Denied(Failure.REPLACED);
         }
         return turn instanceof LeaseRequests.Turn.Elsewhere
             ? new Elsewhere("this node is no longer the leader, or is not ready yet")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.call;
 
+import dev.stele.server.request.Failure;
 import dev.stele.server.transport.Connection;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -72,6 +73,10 @@ public final class CallTimes {
 
   /** Counts a call if it was refused. Returns the reason of a refusal, or else the gRPC status. */
   String outcome(Status status, Metadata trailers, Connection connection) {
+    if (Failure.REPLACED.message().equals(status.getDescription())) {
+      // Routine for every waiter, so it must not look like a failed write.
+      return "REPLACED";
+    }
     String reason = trailers.get(StatusMapping.REASON);
     if (reason != null) {
       refused(reason);
