@@ -36,9 +36,9 @@ final class ReleasedDirectoriesIT {
   private static final Duration MAX_WAIT = Duration.ofMinutes(2);
   private static final String KEY = "desired/prod/web";
 
-  /** Level 7 is the highest that the release supports. */
+  /** Level 8 is the highest that the release supports. */
   private static final List<String> SETTINGS =
-      List.of("node.max-feature-level=7", "storage.flush-interval=1s", "storage.scrub-interval=2s");
+      List.of("node.max-feature-level=8", "storage.flush-interval=1s", "storage.scrub-interval=2s");
 
   @TempDir Path directory;
 
