@@ -221,7 +221,7 @@ public final class WatchStream {
     context.inbox().execute(() -> lifecycle.ready(this));
   }
 
-  /** The caller sends no more requests. Its watches end, and then the stream. */
+  /** Ends the watches without a message, and then the stream. */
   public void finish() {
     context
         .inbox()

@@ -149,10 +149,27 @@ final class WatchTest {
   }
 
   @Test
-  void halfClosedStreamEnds() {
+  void watchesContinueAfterAHalfCloseUntilTheCallIsCancelled() {
+    // More requests than the node reads ahead.
+    LongStream.rangeClosed(1, 300).forEach(id -> call.send(WatchCall.create(id, "desired/" + id)));
+    call.finish();
+    LongStream.rangeClosed(1, 300).forEach(id -> assertThat(call.next().hasCreated()).isTrue());
+    write("desired/7");
+    assertThat(call.events(7, 1).get(0).getFact().getKey()).isEqualTo(utf8("desired/7"));
+    assertThat(node.meters.get("stele.watchers").gauge().value()).isEqualTo(300);
+    call.close();
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> node.meters.get("stele.watchers").gauge().value() == 0);
+  }
+
+  /** Every released Java client ends a stream like this. */
+  @Test
+  void halfClosedStreamEndsWithItsLastWatch() {
     call.send(WatchCall.create(1, "desired/"));
     call.next(1, CREATED);
-    call.finish();
+    call.cancel(1).finish();
+    call.next(1, ENDED);
     assertThat(call.end().getCode()).isEqualTo(Status.Code.OK);
   }
 

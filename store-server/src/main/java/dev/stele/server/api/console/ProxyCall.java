@@ -142,7 +142,7 @@ final class ProxyCall implements InboundCall.Listener {
       awaitsPage = false;
       node.request(1);
     }
-    // Over gRPC, the end of the requests would end the watches. Over JSON they continue.
+    // A node up to release 1.1.0 would end the watches with the requests.
     if (requestsEnded && watches.isEmpty() && !halfClosed) {
       halfClosed = true;
       node.halfClose();

@@ -44,8 +44,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Serves the watch streams. An invalid request gets an error response, and the stream's other
- * watches continue. The stream ends only if the caller expects another cluster or epoch, or sends a
- * message that is not a request.
+ * watches continue. The stream fails only if the caller expects another cluster or epoch, or sends
+ * a message that is not a request.
  */
 public final class WatchService implements StreamMethod<WatchRequest> {
   private final WatchManager watches;
@@ -67,14 +67,9 @@ public final class WatchService implements StreamMethod<WatchRequest> {
   private final class Requests implements RequestListener<WatchRequest> {
     private final RequestWindow window;
     private final WatchStream stream;
-
-    /** Most HTTP clients send their whole request before they read the response. */
-    private final boolean outlivesRequests;
-
     private boolean checked;
 
     Requests(Principal caller, ResponseStream responses) {
-      outlivesRequests = responses.isJson();
       window = new RequestWindow(responses);
       stream = watches.open(new ResponseSink(caller, responses, window, header));
     }
@@ -122,14 +117,14 @@ public final class WatchService implements StreamMethod<WatchRequest> {
       stream.ready();
     }
 
+    /**
+     * The watches continue, because grpcurl and most HTTP clients send their whole request first.
+     * Every released Java client cancels its watches before this, and the call 2 s later.
+     */
     @Override
     public void finished() {
       window.flush();
-      if (outlivesRequests) {
-        stream.drain();
-      } else {
-        stream.finish();
-      }
+      stream.drain();
     }
 
     @Override
