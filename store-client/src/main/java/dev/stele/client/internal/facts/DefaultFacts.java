@@ -46,6 +46,7 @@ import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.RevisionRequest;
 import dev.stele.proto.v1.TxnRequest;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -76,15 +77,22 @@ public final class DefaultFacts implements Facts {
 
   @Override
   public <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body, PutOptions options) {
+    return put(key, body, options, WriteObserver.current());
+  }
+
+  private <T> CompletableFuture<Fact<T>> put(
+      FactKey<T> key, T body, PutOptions options, WriteObserver observer) {
     PutOptions guarded = options.guardedBy(guards.refs());
-    return put(
+    byte[] bytes = Bodies.encode(key.kind(), body);
+    observer.putting(key.text(), bytes);
+    return send(
         key,
-        Bodies.encode(key.kind(), body),
+        bytes,
         guarded,
         (header, answer) -> Responses.fact(key, body, guarded.lease(), answer));
   }
 
-  private <R> CompletableFuture<R> put(
+  private <R> CompletableFuture<R> send(
       FactKey<?> key,
       byte[] body,
       PutOptions guarded,
@@ -179,18 +187,21 @@ public final class DefaultFacts implements Facts {
 
   @Override
   public CompletableFuture<Deleted> delete(FactKey<?> key) {
+    WriteObserver.current().deleting(key.text());
     return delete(header -> Requests.delete(header, key, Expect.anything(), guards.refs()));
   }
 
   @Override
   public CompletableFuture<Deleted> delete(FactKey<?> key, Expect.AtRevision expect) {
     Objects.requireNonNull(expect, "expect");
+    WriteObserver.current().deleting(key.text());
     return delete(header -> Requests.delete(header, key, expect, guards.refs()));
   }
 
   @Override
   public CompletableFuture<Deleted> deleteAll(Selector selector) {
     Objects.requireNonNull(selector, "selector");
+    WriteObserver.current().deleting(selector);
     return delete(header -> Requests.deleteAll(header, selector, guards.refs()));
   }
 
@@ -203,7 +214,10 @@ public final class DefaultFacts implements Facts {
   @Override
   public <T> CompletableFuture<Fact<T>> update(
       FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
-    return updates.start(this::get, this::put, key, change);
+    // The put is sent from another thread.
+    WriteObserver observer = WriteObserver.current();
+    return updates.start(
+        this::get, (same, body, options) -> put(same, body, options, observer), key, change);
   }
 
   @Override
@@ -238,8 +252,8 @@ public final class DefaultFacts implements Facts {
   private final class Raw implements RawFacts {
     @Override
     public CompletableFuture<Written> put(FactKey<?> key, byte[] body, PutOptions options) {
-      return DefaultFacts.this.put(
-          key, body.clone(), options.guardedBy(guards.refs()), Responses::written);
+      WriteObserver.current().putting(key.text(), body);
+      return send(key, body.clone(), options.guardedBy(guards.refs()), Responses::written);
     }
 
     @Override
@@ -272,6 +286,7 @@ public final class DefaultFacts implements Facts {
   static final class DefaultTxn implements Txn {
     private final RpcClient rpcClient;
     private final TxnRequest.Builder draft = TxnRequest.newBuilder();
+    private final List<Operation> steps = new ArrayList<>();
     private LeaseGuards guards;
 
     DefaultTxn(RpcClient rpcClient, LeaseGuards guards) {
@@ -291,6 +306,7 @@ public final class DefaultFacts implements Facts {
     public Txn then(Operation... operations) {
       for (Operation operation : operations) {
         draft.addThen(message(operation));
+        steps.add(operation);
       }
       return this;
     }
@@ -299,6 +315,7 @@ public final class DefaultFacts implements Facts {
     public Txn orElse(Operation... operations) {
       for (Operation operation : operations) {
         draft.addElse(message(operation));
+        steps.add(operation);
       }
       return this;
     }
@@ -317,6 +334,7 @@ public final class DefaultFacts implements Facts {
 
     @Override
     public CompletableFuture<TxnResult> commit() {
+      steps.forEach(WriteObserver.current()::committing);
       TxnRequest.Builder guarded = draft.clone();
       guards.refs().forEach(guard -> guarded.addGuards(Requests.lease(guard)));
       TxnRequest body = guarded.build();

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.facts;
+
+import dev.stele.client.Operation;
+import dev.stele.client.Selector;
+import java.util.function.Supplier;
+
+/**
+ * Learns of the writes that one thread starts, through any {@link dev.stele.client.Facts}. It is
+ * called before a write is sent, and so before any watch can deliver it.
+ */
+public abstract class WriteObserver {
+  private static final WriteObserver NONE = new WriteObserver() {};
+  private static final ThreadLocal<WriteObserver> CURRENT = new ThreadLocal<>();
+
+  /** A put is about to be sent. Do not change the body. */
+  protected void putting(String key, byte[] body) {}
+
+  /** A delete of one key is about to be sent. */
+  protected void deleting(String key) {}
+
+  /** A delete of several keys is about to be sent. */
+  protected void deleting(Selector keys) {}
+
+  final void committing(Operation step) {
+    if (step instanceof Operation.Put put) {
+      putting(put.key().text(), put.body());
+    } else if (step instanceof Operation.Delete delete) {
+      deleting(delete.key().text());
+    } else if (step instanceof Operation.DeleteAll all) {
+      deleting(all.selector());
+    }
+  }
+
+  /** Runs {@code code}, and observes the writes that it starts on this thread. */
+  public final <T> T observe(Supplier<T> code) {
+    WriteObserver outer = CURRENT.get();
+    CURRENT.set(this);
+    try {
+      return code.get();
+    } finally {
+      CURRENT.set(outer);
+    }
+  }
+
+  static WriteObserver current() {
+    WriteObserver observer = CURRENT.get();
+    return observer == null ? NONE : observer;
+  }
+}
