@@ -2,10 +2,12 @@
 package dev.stele.client.controller;
 
 import dev.stele.client.Fact;
+import dev.stele.client.informer.Index;
 import dev.stele.client.kind.FactKind;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -34,19 +36,54 @@ public interface ControllerBuilder<T> {
   }
 
   /**
-   * Selects facts that the reconciler writes. A change to one queues the key with the same name,
-   * even if that key has been deleted. The reconciler can therefore clean up after a deleted key,
-   * even after a restart.
+   * Selects facts that the reconciler writes under the name of their key, such as a status. A
+   * change to one queues the key with the same name, even if that key has been deleted. The
+   * reconciler can therefore clean up after a deleted key, even after a restart.
+   *
+   * <p>For several facts per key, use {@link #children}. A write under another name is listed among
+   * the status's problems, unless {@link #wakes} selects that fact too.
    */
   ControllerBuilder<T> owns(FactKind<?> kind, String namePrefix);
+
+  /**
+   * Lets each key have children of this kind, which the reconciler states with {@link
+   * Pass#setChildren}. A change to a child queues its owner. Once the reconciler has returned for a
+   * deleted owner, its children are deleted, also if no controller ran when the owner was.
+   *
+   * <p>The fact {@code control/children/OWNER/KIND} records which controller manages an owner's
+   * children, so that no other deletes them. The kind {@code control} is created if it is missing.
+   *
+   * @param kind neither the controller's own kind nor one that it {@link #owns}
+   */
+  default ControllerBuilder<T> children(FactKind<?> kind) {
+    throw new UnsupportedOperationException("this builder does not support children");
+  }
+
+  /**
+   * Ignores the updates of a selected kind for which {@code relevant} returns false, such as those
+   * that change only a status. Creates and deletes always queue their keys.
+   *
+   * @param relevant receives the old and the new fact. It should be fast. If it throws, the update
+   *     counts as relevant, and the status lists a problem
+   * @throws IllegalStateException if the kind already has a filter
+   */
+  default <S> ControllerBuilder<T> filter(
+      FactKind<S> kind, BiPredicate<? super Fact<S>, ? super Fact<S>> relevant) {
+    throw new UnsupportedOperationException("this builder does not support filters");
+  }
+
+  /** Adds an index of a selected kind, for {@code pass.view().by(index, value)}. */
+  default ControllerBuilder<T> index(Index<?> index) {
+    throw new UnsupportedOperationException("this builder does not support indexes");
+  }
 
   /**
    * Selects facts that this controller reads but does not write. A change queues the keys that
    * {@code names} returns for the old and the new fact.
    *
    * @param names maps a fact to key names, without their kind; null counts as none. It should be
-   *     fast. If it throws or blocks, the status lists a problem, and only this fact's keys are not
-   *     queued
+   *     fast. If it throws or blocks, the status lists a problem, and only this fact's keys wait. A
+   *     call that threw is retried with backoff
    */
   <S> ControllerBuilder<T> wakes(
       FactKind<S> kind, String namePrefix, Function<? super Fact<S>, Set<String>> names);
@@ -62,8 +99,8 @@ public interface ControllerBuilder<T> {
   ControllerBuilder<T> sweep(Duration every, Supplier<Set<String>> names);
 
   /**
-   * Enables external effects with {@link Pass#once}. They are recorded as facts of the kind {@code
-   * control}, which is created if it is missing.
+   * Enables external effects with {@link Pass#oncePerFact}. They are recorded as facts of the kind
+   * {@code control}, which is created if it is missing.
    */
   ControllerBuilder<T> effects();
 
@@ -167,7 +204,7 @@ public interface ControllerBuilder<T> {
    * for the lease {@code controllers/NAME}, and reconciles while it holds the lease, or those of
    * its {@link #shards}.
    *
-   * @throws IllegalStateException if it has shards and runs everywhere
+   * @throws IllegalStateException if options conflict, such as shards and everywhere
    */
   Controller start(Reconciler<T> reconciler);
 }

@@ -5,8 +5,8 @@ import dev.stele.client.internal.controller.RepeatableEffect;
 
 /**
  * An action outside the store that must not happen twice, such as provisioning a machine. {@link
- * Pass#once} records it before it starts, so that the next reconciliation, in any process, knows
- * about it.
+ * Pass#oncePerFact} records it before it starts, so that the next reconciliation, in any process,
+ * knows about it.
  */
 @FunctionalInterface
 public interface Effect {

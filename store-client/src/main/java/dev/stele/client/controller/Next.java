@@ -6,7 +6,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * When to reconcile a key again. A change always triggers a reconciliation, whatever this says.
+ * When to reconcile a key again. A change triggers a reconciliation, whatever this says.
  *
  * @param in requeue after this delay, less random jitter of up to 20%; empty: only after a change
  * @param stuck why no progress is possible until something changes, human-readable; shown in the

@@ -5,6 +5,8 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.kind.FactKind;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -61,15 +63,63 @@ public interface Pass<T> {
   void delete(FactKey<?> key) throws InterruptedException;
 
   /**
-   * Runs an external effect once for this revision of {@link #fact}, which must exist. The effect
-   * is recorded first, so that after a crash the next reconciliation determines its outcome with
-   * {@link Effect#look} and completes it. If the outcome is unknown, the key waits for {@link
-   * Controller#settle}, and the status shows that.
+   * This key's children of a kind, by id. They remain readable while the reconciler handles a
+   * deleted owner.
+   *
+   * @throws IllegalArgumentException if the kind was not passed to {@link
+   *     ControllerBuilder#children}, or a child cannot be decoded
+   */
+  default <C> Map<String, C> children(FactKind<C> kind) {
+    throw new UnsupportedOperationException("this pass does not support children");
+  }
+
+  /**
+   * States all children of a kind that this key should have: the facts {@code KIND/NAME/ID}, where
+   * {@code NAME} is the key's name. Deletes the others, and creates or updates these, one write at
+   * a time under the conditions of {@link #put}. Does nothing if {@link #fact} is empty. If another
+   * controller manages these children, the key is stuck.
+   *
+   * @param bodies the whole body of each child, by an id that has no slash
+   * @throws IllegalArgumentException if an id is invalid, or the kind was not passed to {@link
+   *     ControllerBuilder#children}
+   */
+  default <C> void setChildren(FactKind<C> kind, Map<String, ? extends C> bodies)
+      throws InterruptedException {
+    throw new UnsupportedOperationException("this pass does not support children");
+  }
+
+  /**
+   * Runs an external effect once in the life of {@link #fact}, which must exist. Only deleting the
+   * fact and creating it again repeats the effect.
+   *
+   * <p>The effect is recorded first, so that after a crash the next reconciliation determines its
+   * outcome with {@link Effect#look} and completes it. If the outcome is unknown, the key waits for
+   * {@link Controller#settle}, and the status shows that.
    *
    * @param action distinguishes a key's effects: 1 to 100 letters, digits, {@code -}, {@code _} and
    *     {@code .}
+   * @return the id that the effect received, now or earlier
    * @throws IllegalStateException if the fact does not exist, or {@link ControllerBuilder#effects}
    *     is not enabled
+   */
+  default String oncePerFact(String action, Effect effect) throws Exception {
+    throw new UnsupportedOperationException("this pass does not support oncePerFact");
+  }
+
+  /**
+   * Like {@link #oncePerFact}, but runs the effect again, with a new id, whenever {@code value}
+   * differs from that of its last attempt. So a return to an earlier value runs it too.
+   *
+   * @param value the same in every process, such as an image name or a digest of a spec
+   */
+  default String oncePerValue(String action, String value, Effect effect) throws Exception {
+    throw new UnsupportedOperationException("this pass does not support oncePerValue");
+  }
+
+  /**
+   * Like {@link #oncePerFact}, but runs the effect again after every put of the fact, even one of
+   * an equal body or by the reconciler itself. Most programs need {@link #oncePerFact} or {@link
+   * #oncePerValue} instead.
    */
   void once(String action, Effect effect) throws Exception;
 

@@ -27,7 +27,7 @@ public interface Reconciler<T> {
    *   <li>{@link dev.stele.client.error.OutcomeUnknownException}: once the store's current state is
    *       known;
    *   <li>anything else: with exponential backoff from 50 ms to 5 min. Other keys continue, and a
-   *       change triggers an immediate retry.
+   *       change by another writer triggers an immediate retry.
    * </ul>
    *
    * @return when to reconcile the key again

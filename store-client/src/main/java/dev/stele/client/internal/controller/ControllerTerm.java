@@ -15,7 +15,7 @@ import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.ApplicationCode.Outcome;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.controller.EffectLog.ParkedException;
+import dev.stele.client.internal.controller.KeyStates.Again;
 import dev.stele.client.internal.controller.KeyStates.Result;
 import dev.stele.client.internal.controller.KeyStates.Start;
 import dev.stele.client.internal.replica.Informers;
@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +60,7 @@ final class ControllerTerm<T> {
   private final Mandate mandate;
   private final KeyQueue<String> queue;
   private final KeyStates states;
+  private final SelfWakes selfWakes;
   private final BackgroundSteps steps;
   private final KeyFeed feed;
   private final WorkerSlots slots;
@@ -87,10 +89,12 @@ final class ControllerTerm<T> {
     private final Start start;
     private final Task task;
     private final String traceparent;
+    private final OwnWrites writes;
     private volatile boolean hung;
     private boolean lent;
 
-    private Run(String name, Start start, String traceparent, long nowNanos) {
+    private Run(String name, Start start, String traceparent, OwnWrites writes, long nowNanos) {
+      this.writes = writes;
       this.traceparent = traceparent;
       this.name = name;
       this.start = start;
@@ -116,6 +120,7 @@ final class ControllerTerm<T> {
     this.mandate = mandate;
     this.queue = context.queues().get();
     this.states = new KeyStates(context.spec().name(), context.time());
+    this.selfWakes = new SelfWakes(context.owner(), context.time());
     this.steps = new BackgroundSteps(context.owner(), context.time());
     this.origin = context.time().nanoTime();
   }
@@ -163,13 +168,15 @@ final class ControllerTerm<T> {
     }
     // The feed knows nothing of a fact that was deleted in between.
     InformerView fed = context.informer().view();
-    add(
-        inherited.stream().filter(key -> fed.get(key).isEmpty()).map(FactKey::name).toList(),
-        Lane.BULK);
+    add(ownersOf(inherited.stream().filter(key -> fed.get(key).isEmpty()).toList()), Lane.BULK);
   }
 
   private boolean owns(String name) {
     return context.spec().shardOf(name) == shard;
+  }
+
+  private List<String> ownersOf(List<FactKey<byte[]>> facts) {
+    return facts.stream().flatMap(key -> context.spec().sources().ownerOf(key).stream()).toList();
   }
 
   /** Starts the reports, and returns the facts whose keys they wait for. */
@@ -177,7 +184,7 @@ final class ControllerTerm<T> {
     InformerView view = context.informer().view();
     List<FactKey<byte[]>> keys = new ArrayList<>();
     for (Fact<byte[]> fact : Informers.readOnly(view)) {
-      if (context.spec().sources().isOwned(fact.key()) && owns(fact.key().name())) {
+      if (context.spec().sources().ownerOf(fact.key()).filter(this::owns).isPresent()) {
         keys.add(fact.key());
       }
     }
@@ -189,7 +196,7 @@ final class ControllerTerm<T> {
             steps,
             this::owns,
             this::wake);
-    made.inherit(keys.stream().map(FactKey::name).toList(), context.spec().sweep().isEmpty());
+    made.inherit(ownersOf(keys), context.spec().sweep().isEmpty());
     reports = made;
     made.begin(view.revision() + 1);
     if (isEnding()) {
@@ -206,10 +213,37 @@ final class ControllerTerm<T> {
     }
   }
 
-  /** Notes the trace context of the write that wakes these keys; empty if it was not traced. */
-  synchronized void trace(Collection<String> names, String traceparent) {
-    if (!ending && !traceparent.isEmpty()) {
-      names.forEach(name -> traces.put(name, traceparent));
+  /** Queues keys, each for the changes of one fact. */
+  void changed(List<Map.Entry<String, Trigger>> wakes) {
+    synchronized (this) {
+      if (ending) {
+        return;
+      }
+      long now = now();
+      for (Map.Entry<String, Trigger> wake : wakes) {
+        String name = wake.getKey();
+        String traceparent = wake.getValue().latest().traceparent();
+        if (!traceparent.isEmpty()) {
+          traces.put(name, traceparent);
+        }
+        selfWakes.changed(name, wake.getValue(), now).ifPresent(due -> queueAt(name, due, now));
+      }
+    }
+    work();
+  }
+
+  /** Call with the lock held. A delayed change has no priority. */
+  private void queueAt(String name, long due, long now) {
+    queue.add(name, due > now ? Lane.BULK : Lane.CHANGE, due, now);
+  }
+
+  /** A filter has rejected these updates of a key's own fact. */
+  void ignored(Trigger updates) {
+    ReconcileReports current = reports;
+    if (current != null) {
+      long to = updates.latest().after().orElseThrow().modRevision();
+      long from = updates.earlier().stream().mapToLong(Fact::modRevision).min().orElse(to);
+      current.ignored(updates.latest().key().name(), from, to);
     }
   }
 
@@ -261,7 +295,8 @@ final class ControllerTerm<T> {
       queue.nextNanos().ifPresent(this::wakeAt);
       return null;
     }
-    Run run = new Run(name, states.start(name), traces.getOrDefault(name, ""), now);
+    OwnWrites writes = new OwnWrites(context.spec().sources()::selects);
+    Run run = new Run(name, states.start(name), traces.getOrDefault(name, ""), writes, now);
     runs.add(run);
     return () -> begin(run, threads);
   }
@@ -307,6 +342,7 @@ final class ControllerTerm<T> {
     } else {
       synchronized (this) {
         traces.remove(run.name, run.traceparent);
+        selfWakes.started(run.name, view.revision(), run.writes);
       }
       Throwable noThread = run.task.start(threads, () -> onThread(run, view));
       if (noThread != null) {
@@ -385,16 +421,16 @@ final class ControllerTerm<T> {
     }
     DefaultPass<T> pass =
         new DefaultPass<>(
+            context,
             key(run.name),
             Objects.requireNonNull(fact),
             view,
             mandate,
-            run.start.attempt(),
-            context.threads(),
-            context.spec().effects());
+            run.start.attempt());
     PassObservation observation = new PassObservation(context, run.name, run.traceparent);
-    Outcome<Next> outcome = ApplicationCode.call(() -> reconcile(pass));
+    Outcome<Next> outcome = run.writes.observe(() -> ApplicationCode.call(() -> reconcile(pass)));
     pass.end();
+    reportLostWrites(run);
     Throwable thrown = outcome.failure();
     String tag = thrown == null ? "ok" : PassEnd.of(thrown, false).name().toLowerCase(Locale.ROOT);
     Throwable unobserved = observation.stop(tag);
@@ -408,12 +444,29 @@ final class ControllerTerm<T> {
         PassEnd.of(thrown, pass.isUnknown()), view.revision(), written, outcome.value(), thrown);
   }
 
+  /** The problem is in the program, so it stays listed for the term. */
+  private void reportLostWrites(Run run) {
+    for (String written : run.writes.putKeys()) {
+      FactKey<?> fact = Keys.raw(written);
+      if (context.spec().sources().isLostTo(run.name, fact)) {
+        steps.failed(
+            "map its facts of kind " + fact.kind().name() + " to their keys",
+            "the key "
+                + run.name
+                + " wrote "
+                + fact
+                + ", but owns wakes only the key of the same name, so that fact would be neither"
+                + " repaired nor cleaned up. Use children, or wakes, instead of owns");
+      }
+    }
+  }
+
   private Next reconcile(DefaultPass<T> pass) throws Exception {
     try {
       Next next =
           Objects.requireNonNull(
               context.reconciler().reconcile(pass), "the reconciler returned null");
-      pass.forgetEffects();
+      pass.cleanUp();
       return next;
     } catch (ParkedException parked) {
       return Next.stuck(String.valueOf(parked.getMessage()));
@@ -425,9 +478,15 @@ final class ControllerTerm<T> {
     synchronized (this) {
       if (!ending) {
         long now = now();
-        states
-            .ended(run.name, result, known)
-            .ifPresent(again -> queue.add(run.name, again.lane(), now + again.delayNanos(), now));
+        Optional<Again> again = states.ended(run.name, result, known);
+        again.ifPresent(it -> queue.add(run.name, it.lane(), now + it.delayNanos(), now));
+        selfWakes
+            .ended(
+                run.name,
+                result.end() == PassEnd.DONE ? result.next() : null,
+                again.map(Again::delayNanos).orElse(0L),
+                now)
+            .ifPresent(due -> queueAt(run.name, due, now));
       }
     }
     ReconcileReports current = reports;
@@ -555,6 +614,7 @@ final class ControllerTerm<T> {
     }
     synchronized (this) {
       states.reached(view.revision());
+      selfWakes.expire(now());
     }
     work();
   }
@@ -596,6 +656,7 @@ final class ControllerTerm<T> {
       ending = true;
       queue.clear();
       states.clear();
+      selfWakes.clear();
       traces.clear();
       left = List.copyOf(runs);
     }
@@ -649,11 +710,11 @@ final class ControllerTerm<T> {
 
   /** The total number of per-key entries. */
   synchronized int remembered() {
-    return states.size() + queue.size() + traces.size();
+    return states.size() + selfWakes.size() + queue.size() + traces.size();
   }
 
   synchronized List<Trouble> failing() {
-    return states.failing();
+    return Stream.concat(states.failing().stream(), selfWakes.looping().stream()).toList();
   }
 
   synchronized List<Trouble> stuck() {

@@ -19,6 +19,7 @@ import dev.stele.client.controller.Reconciler;
 import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.background.BackgroundSteps;
@@ -36,6 +37,8 @@ import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import io.micrometer.observation.ObservationRegistry;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -43,6 +46,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -334,6 +338,7 @@ public final class Controllers implements AutoCloseable {
     private final String name;
     private final FactKind<T> kind;
     private final KeySources sources;
+    private final List<Index<?>> indexes = new ArrayList<>();
     private int workers = DEFAULT_WORKERS;
     private Duration pause = Duration.ZERO;
     private Duration ttl = ElectorBuilder.DEFAULT_TTL;
@@ -357,6 +362,25 @@ public final class Controllers implements AutoCloseable {
     public ControllerBuilder<T> owns(FactKind<?> owned, String namePrefix) {
       Names.prefix(owned.name(), namePrefix);
       sources.ownNames(owned, namePrefix);
+      return this;
+    }
+
+    @Override
+    public ControllerBuilder<T> children(FactKind<?> childKind) {
+      sources.children(Objects.requireNonNull(childKind, "childKind"));
+      return this;
+    }
+
+    @Override
+    public <S> ControllerBuilder<T> filter(
+        FactKind<S> filtered, BiPredicate<? super Fact<S>, ? super Fact<S>> relevant) {
+      sources.filter(new ChangeFilter<>(filtered, Objects.requireNonNull(relevant, "relevant")));
+      return this;
+    }
+
+    @Override
+    public ControllerBuilder<T> index(Index<?> index) {
+      indexes.add(Objects.requireNonNull(index, "index"));
       return this;
     }
 
@@ -470,6 +494,7 @@ public final class Controllers implements AutoCloseable {
         throw new IllegalStateException(
             "a controller that runs everywhere cannot have shards: remove one of the two options");
       }
+      sources.check();
       StoreClient client = controllers.client;
       Spec<T> spec =
           new Spec<>(
@@ -493,6 +518,7 @@ public final class Controllers implements AutoCloseable {
       }
       InformerBuilder informer = client.informer();
       sources.select(informer);
+      indexes.forEach(informer::index);
       Facts facts = controllers.parts.facts(client);
       DefaultController<T> controller =
           new DefaultController<>(

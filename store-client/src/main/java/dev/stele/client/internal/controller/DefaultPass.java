@@ -1,89 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
-import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
-import dev.stele.client.Keys;
-import dev.stele.client.LeaseRef;
-import dev.stele.client.Written;
 import dev.stele.client.controller.Effect;
-import dev.stele.client.controller.Effect.Seen;
 import dev.stele.client.controller.Pass;
-import dev.stele.client.error.SteleException;
 import dev.stele.client.informer.InformerView;
-import dev.stele.client.internal.codec.Bodies;
-import dev.stele.client.internal.controller.EffectLog.Entry;
-import dev.stele.client.internal.controller.EffectLog.ParkedException;
-import dev.stele.client.internal.controller.EffectLog.State;
-import dev.stele.client.internal.facts.Bindings;
-import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
-import java.util.HashMap;
+import dev.stele.client.internal.controller.ControllerContext.Spec;
+import dev.stele.client.kind.FactKind;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
-/**
- * One reconciliation. Each write is conditional on the state that it has read or written itself, so
- * a decision based on stale state has no effect, regardless of which writer changed it. Write
- * responses never enter the cache; only the watch fills it.
- */
+/** One reconciliation, as the reconciler sees it. */
 final class DefaultPass<T> implements Pass<T> {
+  private final Spec<T> spec;
   private final FactKey<T> key;
   private final Optional<Fact<T>> fact;
   private final InformerView view;
   private final Mandate mandate;
   private final int attempt;
-  private final WorkThreads threads;
-  private final Optional<EffectLog> effects;
-  private final Map<String, Standing> own = new HashMap<>();
-  private long written;
-  private boolean unknown;
+  private final PassWrites writes;
   private boolean usedFacts;
   private volatile boolean over;
 
-  /** The last known revision and body of a fact. */
-  private static final class Standing {
-    private static final Standing ABSENT = new Standing(0, null, Optional.empty());
-
-    /** 0 if the fact does not exist. */
-    private final long revision;
-
-    /** Null if the fact does not exist. */
-    private final byte @Nullable [] body;
-
-    private final Optional<LeaseRef> lease;
-
-    private Standing(long revision, byte @Nullable [] body, Optional<LeaseRef> lease) {
-      this.revision = revision;
-      this.body = body;
-      this.lease = lease;
-    }
-
-    static Standing of(Fact<byte[]> fact) {
-      return new Standing(fact.modRevision(), fact.body(), fact.lease());
-    }
-  }
-
   DefaultPass(
+      ControllerContext<T> context,
       FactKey<T> key,
       Optional<Fact<T>> fact,
       InformerView view,
       Mandate mandate,
-      int attempt,
-      WorkThreads threads,
-      Optional<EffectLog> effects) {
+      int attempt) {
+    this.spec = context.spec();
     this.key = key;
     this.fact = fact;
     this.view = view;
     this.mandate = mandate;
     this.attempt = attempt;
-    this.threads = threads;
-    this.effects = effects;
+    this.writes = new PassWrites(view, mandate, context.threads());
   }
 
   private void check() {
@@ -128,72 +83,36 @@ final class DefaultPass<T> implements Pass<T> {
   @Override
   public <B> void put(FactKey<B> target, B body) throws InterruptedException {
     check();
-    byte[] bytes = Bodies.encode(target.kind(), body);
-    Standing standing = standing(target);
-    if (Arrays.equals(bytes, standing.body)) {
-      return;
-    }
-    Expect expect = standing.revision == 0 ? Expect.absent() : Expect.revision(standing.revision);
-    Facts facts = mandate.facts();
-    Supplier<CompletableFuture<Long>> write =
-        () ->
-            Bindings.put(
-                    facts::get, expect, standing.lease, it -> facts.raw().put(target, bytes, it))
-                .thenApply(Written::revision);
-    // An open watch does not notice that its kind was deleted.
-    boolean isControl = target.kind().name().equals(ControlKind.KIND.name());
-    long revision = await(isControl ? ControlKind.write(facts, write) : write.get());
-    wrote(target, revision, new Standing(revision, bytes, standing.lease));
+    writes.put(target, body);
   }
 
   @Override
   public void delete(FactKey<?> target) throws InterruptedException {
     check();
-    Standing standing = standing(target);
-    if (standing.revision == 0) {
-      return;
-    }
-    long revision =
-        await(
-            mandate
-                .facts()
-                .delete(target, Expect.revision(standing.revision))
-                .thenApply(answer -> answer.revision()));
-    wrote(target, revision, Standing.ABSENT);
+    writes.delete(target);
   }
 
-  private Standing standing(FactKey<?> target) {
-    Standing mine = own.get(target.text());
-    if (mine != null) {
-      return mine;
-    }
-    try {
-      return view.get(Keys.raw(target.text())).map(Standing::of).orElse(Standing.ABSENT);
-    } catch (IllegalArgumentException e) {
+  @Override
+  public <C> Map<String, C> children(FactKind<C> kind) {
+    check();
+    return childrenOf(kind).bodies();
+  }
+
+  @Override
+  public <C> void setChildren(FactKind<C> kind, Map<String, ? extends C> bodies)
+      throws InterruptedException {
+    check();
+    childrenOf(kind).set(Objects.requireNonNull(bodies, "bodies"));
+  }
+
+  private <C> Children<C> childrenOf(FactKind<C> kind) {
+    if (spec.sources().childKinds().stream().noneMatch(it -> it.name().equals(kind.name()))) {
       throw new IllegalArgumentException(
-          "the controller does not select "
-              + target
-              + ": add it with owns or wakes, or write it through facts()",
-          e);
+          "the controller has no children of kind "
+              + kind.name()
+              + ": call ControllerBuilder.children");
     }
-  }
-
-  private <A> A await(CompletableFuture<A> write) throws InterruptedException {
-    try {
-      return threads.await(write);
-    } catch (SteleException e) {
-      unknown |= e.mayHaveHappened();
-      throw e;
-    } catch (InterruptedException e) {
-      // The response is no longer awaited.
-      unknown = true;
-      throw e;
-    }
-  }
-
-  private void wrote(FactKey<?> target, long revision, Standing now) {
-    own.put(target.text(), now);
-    written = Math.max(written, revision);
+    return new Children<>(spec.name(), kind, key, fact.isPresent(), writes);
   }
 
   static IllegalStateException noEffects() {
@@ -202,64 +121,40 @@ final class DefaultPass<T> implements Pass<T> {
 
   @Override
   public void once(String action, Effect effect) throws Exception {
+    String unused = run(action, EffectIdentity.REVISION, effect);
+  }
+
+  @Override
+  public String oncePerFact(String action, Effect effect) throws Exception {
+    return run(action, EffectIdentity.FACT, effect);
+  }
+
+  @Override
+  public String oncePerValue(String action, String value, Effect effect) throws Exception {
+    return run(action, new EffectIdentity.Value(Objects.requireNonNull(value, "value")), effect);
+  }
+
+  private String run(String action, EffectIdentity identity, Effect effect) throws Exception {
     check();
-    EffectLog log = effects.orElseThrow(DefaultPass::noEffects);
+    EffectLog log = spec.effects().orElseThrow(DefaultPass::noEffects);
     Fact<T> wanted =
         fact.orElseThrow(
             () ->
                 new IllegalStateException(
                     "cannot run an effect for " + key + ": the fact does not exist"));
-    FactKey<String> record = log.key(key.name(), action);
-    Optional<Entry> last = lastTry(log, record, action, effect);
-    Optional<Entry> same = last.filter(entry -> entry.revision() == wanted.modRevision());
-    if (same.filter(entry -> entry.state() == State.DONE).isPresent()) {
-      return;
-    }
-    Entry open =
-        same.map(entry -> entry.as(State.OPEN)).orElseGet(() -> Entry.open(view, wanted, action));
-    // Once the fact is deleted, only the record can tell that the effect needs no settling.
-    put(record, (effect instanceof RepeatableEffect ? open.as(State.NOT_DONE) : open).body());
-    effect.run(open.id());
-    log.finished(open);
-    put(record, open.as(State.DONE).body());
-    log.recorded(open);
+    return new PassEffects(log, view, writes).run(wanted, action, identity, effect);
   }
 
-  /** The record of the last attempt, for any revision. */
-  private Optional<Entry> lastTry(
-      EffectLog log, FactKey<String> record, String action, Effect effect) throws Exception {
-    byte[] body = standing(record).body;
-    if (body == null) {
-      return Optional.empty();
-    }
-    Entry entry = Entry.parse(new String(body, StandardCharsets.UTF_8));
-    if (entry.state() != State.OPEN) {
-      return Optional.of(entry);
-    }
-    Seen seen = log.isFinished(entry) ? Seen.DONE : effect.look(entry.id());
-    if (seen == Seen.UNKNOWN) {
-      throw new ParkedException(action, entry.id());
-    }
-    Entry known = entry.as(seen == Seen.DONE ? State.DONE : State.NOT_DONE);
-    if (seen == Seen.DONE) {
-      put(record, known.body());
-      log.recorded(entry);
-    }
-    return Optional.of(known);
-  }
-
-  /** Deletes the effect records of a deleted fact. An OPEN record parks the key instead. */
-  void forgetEffects() throws InterruptedException {
-    if (effects.isEmpty() || fact.isPresent()) {
+  /** After the reconciler has handled a deleted fact, deletes its children and effect records. */
+  void cleanUp() throws InterruptedException {
+    if (fact.isPresent()) {
       return;
     }
-    for (Fact<String> record : effects.get().of(key.name(), view)) {
-      Entry entry = Entry.parse(record.body());
-      if (entry.state() == State.OPEN && !effects.get().isFinished(entry)) {
-        String name = record.key().name();
-        throw new ParkedException(name.substring(name.lastIndexOf('/') + 1), entry.id());
-      }
-      delete(record.key());
+    for (FactKind<?> kind : spec.sources().childKinds()) {
+      childrenOf(kind).removeOrphans();
+    }
+    if (spec.effects().isPresent()) {
+      new PassEffects(spec.effects().get(), view, writes).forget(key.name());
     }
   }
 
@@ -277,12 +172,12 @@ final class DefaultPass<T> implements Pass<T> {
 
   /** The last revision that the pass has written; 0 when it wrote nothing by {@link #put}. */
   long written() {
-    return written;
+    return writes.written();
   }
 
   /** Whether a write has an unknown outcome, even if the reconciler ignored the failure. */
   boolean isUnknown() {
-    return unknown;
+    return writes.isUnknown();
   }
 
   /** Whether there may be writes that only the reconciler knows of. */

@@ -9,12 +9,10 @@ import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.Effect.Seen;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.call.ClientFuture;
-import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -63,20 +61,6 @@ final class EffectLog {
       }
       return new Entry(
           State.valueOf(parts.group(1)), Long.parseLong(parts.group(2)), parts.group(3));
-    }
-
-    /** The record of an effect that is about to start. Every process computes the same id. */
-    static Entry open(InformerView view, Fact<?> wanted, String action) {
-      String what =
-          String.join(
-              "\n",
-              view.clusterId(),
-              Long.toString(view.epoch()),
-              wanted.key().text(),
-              Long.toString(wanted.modRevision()),
-              action);
-      String id = UUID.nameUUIDFromBytes(what.getBytes(StandardCharsets.UTF_8)).toString();
-      return new Entry(State.OPEN, wanted.modRevision(), id);
     }
 
     Entry as(State other) {
@@ -146,19 +130,5 @@ final class EffectLog {
                   .put(key, entry.get().as(state).body(), Expect.unchanged(got))
                   .thenApply(written -> true);
             });
-  }
-
-  /** Signals that a key cannot be reconciled until the outcome of an effect is determined. */
-  static final class ParkedException extends RuntimeException {
-    private static final long serialVersionUID = 1;
-
-    ParkedException(String action, String id) {
-      super(
-          "the outcome of the effect "
-              + action
-              + " with id "
-              + id
-              + " is unknown: check it, then call Controller.settle");
-    }
   }
 }

@@ -2,17 +2,18 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.WorkQueue.Lane;
 import dev.stele.client.informer.Change;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.controller.KeySources.Names;
+import dev.stele.client.internal.controller.WakeFunctions.Receiver;
 import dev.stele.client.internal.replica.Informers;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Iterator;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -22,6 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,9 +45,29 @@ final class KeyFeed {
   private final Map<Integer, ControllerTerm<?>> terms = new ConcurrentHashMap<>();
   private final Map<Integer, ControllerTerm<?>> unscanned = new HashMap<>();
 
-  @SuppressWarnings("UnnecessaryLambda") // WakeFunctions merges the changes of one instance
-  private final BiConsumer<Set<String>, String> onChange =
-      (names, traceparent) -> route(terms, names, Lane.CHANGE, traceparent);
+  /** One instance, because WakeFunctions merges the changes of each receiver. */
+  private final Receiver onChange =
+      new Receiver() {
+        @Override
+        public void wake(Set<String> names, Trigger trigger) {
+          route(names.stream().map(name -> Map.entry(name, trigger)).toList());
+        }
+
+        @Override
+        public void ignore(Trigger trigger) {
+          FactKey<?> fact = trigger.latest().key();
+          ControllerTerm<?> term = terms.get(context.spec().shardOf(fact.name()));
+          if (term != null && fact.kind().name().equals(context.spec().kind().name())) {
+            term.ignored(trigger);
+          }
+        }
+
+        /** A scan's receiver needs no such method: it queues all keys anyway. */
+        @Override
+        public void unmapped() {
+          missed();
+        }
+      };
 
   private volatile @Nullable Functions functions;
   private boolean rescanDue;
@@ -83,7 +105,7 @@ final class KeyFeed {
     BackgroundSteps steps = new BackgroundSteps(context.owner(), context.time());
     return new Functions(
         steps,
-        new WakeFunctions(context, steps, this::unmapped),
+        new WakeFunctions(context, steps, onChange),
         context.spec().sweep().map(it -> new Sweeper(context, it, steps, this::sweepReceiver)));
   }
 
@@ -92,7 +114,7 @@ final class KeyFeed {
     List<ControllerTerm<?>> open = List.copyOf(terms.values());
     return names -> {
       open.forEach(term -> term.swept(names.valid(), names.complete()));
-      route(terms, names.valid(), Lane.BULK, "");
+      queue(terms, names.valid());
     };
   }
 
@@ -127,26 +149,25 @@ final class KeyFeed {
       return;
     }
     Set<String> added = ConcurrentHashMap.newKeySet();
-    BiConsumer<Set<String>, String> once =
-        (names, none) -> route(opened, names.stream().filter(added::add).toList(), Lane.BULK, "");
+    Consumer<Collection<String>> once =
+        names -> queue(opened, names.stream().filter(added::add).toList());
+    Receiver mapped = (names, trigger) -> once.accept(names);
     List<Change> some = new ArrayList<>();
     for (Iterator<Fact<byte[]>> facts = Informers.readOnly(context.informer().view()).iterator();
         facts.hasNext(); ) {
       Fact<byte[]> fact = facts.next();
       some.add(new Change(fact.key(), Optional.empty(), Optional.of(fact)));
       if (some.size() == FIRST_KEYS || !facts.hasNext()) {
-        wakeKeysOf(some, now, once);
+        once.accept(some.stream().flatMap(it -> sources().ownerOf(it.key()).stream()).toList());
+        now.wakes().scan(some, mapped);
         some.clear();
       }
     }
     now.sweeper().ifPresent(Sweeper::sweep);
   }
 
-  /** A scan queues all keys anyway. */
-  private void unmapped(BiConsumer<Set<String>, String> receiver) {
-    if (receiver == onChange) {
-      missed();
-    }
+  private KeySources sources() {
+    return context.spec().sources();
   }
 
   /** A change is unknown or cannot be mapped, so any key might depend on it. */
@@ -178,41 +199,44 @@ final class KeyFeed {
   /** Handles changes from the informer. */
   void changed(List<Change> changes) {
     Functions now = functions;
-    if (now != null) {
-      wakeKeysOf(changes, now, onChange);
+    if (now == null) {
+      return;
     }
-  }
-
-  private void wakeKeysOf(
-      List<Change> changes, Functions now, BiConsumer<Set<String>, String> wake) {
-    Set<String> owned = new LinkedHashSet<>();
+    List<Map.Entry<String, Trigger>> owned = new ArrayList<>();
     for (Change change : changes) {
-      if (context.spec().sources().isOwned(change.key())) {
-        String name = change.key().name();
-        owned.add(name);
-        ControllerTerm<?> traced =
-            change.traceparent().isEmpty() ? null : terms.get(context.spec().shardOf(name));
-        if (traced != null) {
-          traced.trace(List.of(name), change.traceparent());
-        }
+      if (sources().filterOf(change.key()).isEmpty()) {
+        sources()
+            .ownerOf(change.key())
+            .ifPresent(name -> owned.add(Map.entry(name, Trigger.of(change))));
       }
     }
-    wake.accept(owned, "");
-    now.wakes().add(changes, wake, wake != onChange);
+    route(owned);
+    now.wakes().add(changes);
   }
 
-  private void route(
-      Map<Integer, ControllerTerm<?>> to, Collection<String> names, Lane lane, String traceparent) {
-    Map<Integer, List<String>> byShard = new TreeMap<>();
-    for (String name : names) {
-      byShard.computeIfAbsent(context.spec().shardOf(name), shard -> new ArrayList<>()).add(name);
+  private void route(List<Map.Entry<String, Trigger>> wakes) {
+    byShard(terms, wakes, Map.Entry::getKey, ControllerTerm::changed);
+  }
+
+  private void queue(Map<Integer, ControllerTerm<?>> to, Collection<String> names) {
+    byShard(to, names, name -> name, (term, own) -> term.add(own, Lane.BULK));
+  }
+
+  private <E> void byShard(
+      Map<Integer, ControllerTerm<?>> to,
+      Collection<E> items,
+      Function<E, String> name,
+      BiConsumer<ControllerTerm<?>, List<E>> receiver) {
+    Map<Integer, List<E>> byShard = new TreeMap<>();
+    for (E item : items) {
+      int shard = context.spec().shardOf(name.apply(item));
+      byShard.computeIfAbsent(shard, first -> new ArrayList<>()).add(item);
     }
     byShard.forEach(
         (shard, own) -> {
           ControllerTerm<?> term = to.get(shard);
           if (term != null) {
-            term.trace(own, traceparent);
-            term.add(own, lane);
+            receiver.accept(term, own);
           }
         });
   }

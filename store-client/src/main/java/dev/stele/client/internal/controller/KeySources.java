@@ -9,14 +9,18 @@ import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.codec.UnreadableException;
 import dev.stele.client.kind.FactKind;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +31,9 @@ final class KeySources {
   private final FactKind<?> kind;
   private final String namePrefix;
   private final List<Source> sources = new ArrayList<>();
+  private final List<FactKind<?>> childKinds = new ArrayList<>();
+  private final List<FactKind<?>> ownedKinds = new ArrayList<>();
+  private final Map<String, ChangeFilter<?>> filters = new HashMap<>();
 
   /**
    * Creates the sources of one controller.
@@ -37,12 +44,64 @@ final class KeySources {
   KeySources(FactKind<?> kind, String namePrefix) {
     this.kind = kind;
     this.namePrefix = namePrefix;
-    ownNames(kind, namePrefix);
+    sources.add(new Source(kind, namePrefix, name -> name, null));
   }
 
   /** Facts that belong to the key of the same name. */
   void ownNames(FactKind<?> selected, String prefix) {
-    sources.add(new Source(selected, prefix, null));
+    ownedKinds.add(selected);
+    sources.add(new Source(selected, prefix, name -> name, null));
+  }
+
+  /** The {@link Children} of this kind, and their owner records. */
+  void children(FactKind<?> selected) {
+    if (childKinds.isEmpty()) {
+      sources.add(
+          new Source(
+              ControlKind.KIND,
+              Children.RECORDS + namePrefix,
+              record -> Children.ownerOf(record.substring(Children.RECORDS.length())),
+              null));
+    }
+    childKinds.add(selected);
+    sources.add(new Source(selected, namePrefix, Children::ownerOf, null));
+  }
+
+  List<FactKind<?>> childKinds() {
+    return childKinds;
+  }
+
+  void filter(ChangeFilter<?> filter) {
+    if (filters.putIfAbsent(filter.kind().name(), filter) != null) {
+      throw new IllegalStateException(
+          "the kind " + filter.kind().name() + " already has a filter: combine the two");
+    }
+  }
+
+  Optional<ChangeFilter<?>> filterOf(FactKey<?> fact) {
+    return Optional.ofNullable(filters.get(fact.kind().name()));
+  }
+
+  /** Rejects a combination of sources that cannot work. */
+  void check() {
+    for (FactKind<?> child : childKinds) {
+      if (Stream.concat(Stream.of(kind), ownedKinds.stream())
+          .anyMatch(other -> other.name().equals(child.name()))) {
+        throw new IllegalStateException(
+            "the children's kind "
+                + child.name()
+                + " is also passed to of or owns, so its facts would have two owners:"
+                + " give the children a kind of their own");
+      }
+    }
+    for (ChangeFilter<?> filter : filters.values()) {
+      if (!selects(filter.kind())) {
+        throw new IllegalStateException(
+            "the controller has a filter for the kind "
+                + filter.kind().name()
+                + ", but does not select it");
+      }
+    }
   }
 
   /** Facts that belong to the keys that {@code names} finds. */
@@ -50,18 +109,29 @@ final class KeySources {
       FactKind<S> selected, String prefix, Function<? super Fact<S>, Set<String>> names) {
     sources.add(
         new Source(
-            selected, prefix, fact -> names.apply(UnreadableException.decode(fact, selected))));
+            selected,
+            prefix,
+            null,
+            fact -> names.apply(UnreadableException.decode(fact, selected))));
   }
 
   /**
    * A selection of facts.
    *
-   * @param mapping application code; null if a fact maps to the key of the same name
+   * @param owner maps a fact's name to its key's; null if {@code mapping} finds the keys
+   * @param mapping application code
    */
   private record Source(
-      FactKind<?> kind, String prefix, @Nullable Function<Fact<byte[]>, Set<String>> mapping) {
+      FactKind<?> kind,
+      String prefix,
+      @Nullable UnaryOperator<String> owner,
+      @Nullable Function<Fact<byte[]>, Set<String>> mapping) {
     boolean has(FactKey<?> key) {
-      return key.text().startsWith(kind.name() + "/" + prefix);
+      return has(key.text());
+    }
+
+    boolean has(String key) {
+      return key.startsWith(kind.name() + "/" + prefix);
     }
   }
 
@@ -83,14 +153,28 @@ final class KeySources {
     return sources.stream().anyMatch(source -> source.kind().name().equals(other.name()));
   }
 
-  /** Whether a fact belongs to the controller's key of the same name. */
-  boolean isOwned(FactKey<?> fact) {
+  /** Whether the controller selects the fact with this key. */
+  boolean selects(String key) {
+    return sources.stream().anyMatch(source -> source.has(key));
+  }
+
+  /** The key that a fact belongs to by its name alone. */
+  Optional<String> ownerOf(FactKey<?> fact) {
     for (Source source : sources) {
-      if (source.mapping() == null && source.has(fact)) {
-        return isOurs(fact.name());
+      UnaryOperator<String> owner = source.owner();
+      if (owner != null && source.has(fact)) {
+        return Optional.of(owner.apply(fact.name())).filter(it -> !it.isEmpty() && isOurs(it));
       }
     }
-    return false;
+    return Optional.empty();
+  }
+
+  /** Whether {@code owns} selects a fact, although no change of it would wake the key. */
+  boolean isLostTo(String name, FactKey<?> fact) {
+    return !fact.name().equals(name)
+        && !fact.text().startsWith(kind.name() + "/" + namePrefix)
+        && ownedKinds.stream().anyMatch(owned -> owned.name().equals(fact.kind().name()))
+        && !isMapped(fact);
   }
 
   /** Whether application code finds the keys of a fact. */

@@ -227,6 +227,14 @@ final class ReconcileReports implements WatchListener {
     reportSoon();
   }
 
+  /** See {@link Unreconciled#ignored}. */
+  void ignored(String name, long from, long to) {
+    synchronized (this) {
+      keys.ignored(name, from, to);
+    }
+    reportSoon();
+  }
+
   private void reportSoon() {
     synchronized (this) {
       if (due || closed) {

@@ -27,7 +27,12 @@ final class Unreconciled {
   /** The keys of the list that is arriving. */
   private final Set<String> listed = new HashSet<>();
 
+  /** For each key, the last updates that a filter has rejected, until they count as reconciled. */
+  private final Map<String, Ignored> ignored = new HashMap<>();
+
   private long listRevision;
+
+  private record Ignored(long from, long to) {}
 
   /** A key with changes that are not reconciled. */
   private static final class OpenKey {
@@ -134,9 +139,40 @@ final class Unreconciled {
         });
   }
 
+  /** A reconciliation that saw revision {@code from} of a key's fact also covers {@code to}. */
+  void ignored(String name, long from, long to) {
+    ignored.merge(
+        name,
+        new Ignored(from, to),
+        (old, now) -> now.from() <= old.to() ? new Ignored(old.from(), now.to()) : now);
+  }
+
+  /** Counts ignored updates as reconciled. Returns false if their first version is not yet. */
+  private boolean cover(String name, Ignored updates) {
+    OpenKey key = open.get(name);
+    if (key == null) {
+      return true;
+    }
+    if (key.stuck != null && key.stuckAt >= updates.from()) {
+      key.stuckAt = Math.max(key.stuckAt, updates.to());
+      return true;
+    }
+    if (key.first <= updates.from()) {
+      return false;
+    }
+    key.first = Math.max(key.first, updates.to() + 1);
+    if (key.last <= updates.to()) {
+      open.remove(name);
+    }
+    return true;
+  }
+
   /** The revision through which all is reconciled, given the position of the watch. */
   long reached(long position) {
     ahead.values().removeIf(seen -> seen <= position);
+    ignored
+        .entrySet()
+        .removeIf(it -> it.getValue().to() <= position && cover(it.getKey(), it.getValue()));
     return open.values().stream().mapToLong(key -> key.first - 1).reduce(position, Math::min);
   }
 

@@ -2,12 +2,16 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.informer.Change;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.ApplicationCode.Outcome;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.codec.UnreadableException;
 import dev.stele.client.internal.controller.KeySources.Names;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -17,14 +21,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calls the {@code wakes} functions of a controller while it has an open term. They are application
- * code, so they run on a work thread: if one call blocks, another thread continues with the other
- * facts. Thread-safe; no lock is held during calls to other components.
+ * Calls the {@code wakes} functions and filters of a controller while it has an open term. They are
+ * application code, so they run on a work thread: if one call blocks, another thread continues with
+ * the other facts. Thread-safe; no lock is held during calls to other components.
  */
 final class WakeFunctions {
   /** A call that takes longer no longer delays other facts. */
@@ -36,11 +38,17 @@ final class WakeFunctions {
   /** The most earlier versions of one fact that wait to be mapped. */
   static final int MAX_VERSIONS = 64;
 
+  /** A version that was replaced is retried this often, for about a minute: it may be invalid. */
+  private static final int MAX_RETRIES_OF_OLD = 6;
+
   private static final String START = "start a thread for its wakes functions";
 
   private final ControllerContext<?> context;
   private final BackgroundSteps steps;
-  private final Consumer<BiConsumer<Set<String>, String>> onUnmapped;
+  private final Receiver onChange;
+
+  /** The facts whose function has thrown, each with the earlier versions that it threw for. */
+  private final Map<String, Set<Fact<byte[]>>> retrying = new HashMap<>();
 
   /** At most one entry for each fact and receiver. */
   private final Map<Request, Waiting> waiting = new LinkedHashMap<>();
@@ -54,12 +62,23 @@ final class WakeFunctions {
   private boolean watching;
   private boolean closed;
 
+  /** Receives the results. */
+  interface Receiver {
+    void wake(Set<String> names, Trigger trigger);
+
+    /** A filter has rejected these updates. */
+    default void ignore(Trigger trigger) {}
+
+    /** The keys of a version are unknown, and will remain so. */
+    default void unmapped() {}
+  }
+
   /** A scan may have an older state of a fact than a change has, so they are never merged. */
-  private record Request(String fact, BiConsumer<Set<String>, String> wake) {}
+  private record Request(String fact, Receiver wake) {}
 
   /** The changes of one fact, and what receives the keys that they wake. */
   private static final class Waiting {
-    private final BiConsumer<Set<String>, String> wake;
+    private final Receiver wake;
     private final boolean ofScan;
 
     /** A reconciliation may have seen any of them. */
@@ -67,8 +86,10 @@ final class WakeFunctions {
 
     private Change latest;
     private boolean dropped;
+    private boolean onlyUpdates = true;
+    private int retries;
 
-    Waiting(Change change, BiConsumer<Set<String>, String> wake, boolean ofScan) {
+    Waiting(Change change, Receiver wake, boolean ofScan) {
       this.ofScan = ofScan;
       this.latest = change;
       this.wake = wake;
@@ -77,12 +98,13 @@ final class WakeFunctions {
     void add(Change change) {
       for (Optional<Fact<byte[]>> version : List.of(latest.after(), change.before())) {
         if (version.isPresent() && !version.equals(change.after())) {
-          dropped |= earlier.size() == MAX_VERSIONS;
+          dropped |= earlier.size() >= MAX_VERSIONS;
           if (!dropped) {
             earlier.add(version.get());
           }
         }
       }
+      onlyUpdates &= ChangeFilter.isUpdate(change);
       latest = change;
     }
   }
@@ -99,20 +121,32 @@ final class WakeFunctions {
     }
   }
 
-  /** {@code onUnmapped} gets the receiver of each change that cannot be decoded, or was dropped. */
-  WakeFunctions(
-      ControllerContext<?> context,
-      BackgroundSteps steps,
-      Consumer<BiConsumer<Set<String>, String>> onUnmapped) {
-    this.onUnmapped = onUnmapped;
+  WakeFunctions(ControllerContext<?> context, BackgroundSteps steps, Receiver onChange) {
+    this.onChange = onChange;
     this.context = context;
     this.steps = steps;
   }
 
-  /** Finds the keys that these changes wake, and gives them to {@code wake} later. */
-  void add(List<Change> changes, BiConsumer<Set<String>, String> wake, boolean ofScan) {
-    List<Change> mapped =
-        changes.stream().filter(change -> context.spec().sources().isMapped(change.key())).toList();
+  private KeySources sources() {
+    return context.spec().sources();
+  }
+
+  /** Finds the keys that these changes wake by a function or through a filter. */
+  void add(List<Change> changes) {
+    enqueue(
+        changes.stream()
+            .filter(it -> sources().isMapped(it.key()) || sources().filterOf(it.key()).isPresent())
+            .toList(),
+        onChange,
+        false);
+  }
+
+  /** Finds the keys that the functions return for these facts. */
+  void scan(List<Change> facts, Receiver wake) {
+    enqueue(facts.stream().filter(it -> sources().isMapped(it.key())).toList(), wake, true);
+  }
+
+  private void enqueue(List<Change> mapped, Receiver wake, boolean ofScan) {
     if (mapped.isEmpty()) {
       return;
     }
@@ -153,34 +187,105 @@ final class WakeFunctions {
 
   private void callAll(Caller caller) {
     for (Waiting next = take(caller); next != null; next = take(caller)) {
-      Change change = next.latest;
-      List<Names> found = new ArrayList<>();
-      next.earlier.forEach(fact -> found.add(context.spec().sources().mapped(Optional.of(fact))));
-      Names after = context.spec().sources().mapped(change.after());
-      found.add(after);
-      Set<String> names = new LinkedHashSet<>();
-      Throwable failure = null;
-      boolean unmapped = next.dropped;
-      for (Names some : found) {
-        names.addAll(some.valid());
-        failure = some.failure() == null ? failure : some.failure();
-        unmapped |= some.failure() instanceof UnreadableException;
-      }
-      // A change that overtook the scan has the last word on whether the fact is a problem.
-      if (!next.ofScan || isCurrent(change)) {
-        String step = step(change.key().text());
-        if (failure != null) {
-          steps.failed(step, failure);
-        }
-        if (after.failure() == null) {
-          steps.forget(step);
-        }
-      }
-      next.wake.accept(names, change.traceparent());
-      if (unmapped) {
-        onUnmapped.accept(next.wake);
+      Trigger trigger = new Trigger(next.latest, List.copyOf(next.earlier));
+      if (isRelevant(next, trigger)) {
+        map(next, trigger);
+      } else {
+        next.wake.ignore(trigger);
       }
     }
+  }
+
+  /** If the filter throws, the change counts as relevant. */
+  private boolean isRelevant(Waiting next, Trigger trigger) {
+    Optional<ChangeFilter<?>> filter = sources().filterOf(next.latest.key());
+    if (filter.isEmpty() || next.ofScan) {
+      return true;
+    }
+    Outcome<Boolean> accepted =
+        ApplicationCode.call(
+            () -> next.dropped || !next.onlyUpdates || filter.get().accepts(trigger));
+    String step = "filter the changes of " + next.latest.key();
+    Optional.ofNullable(accepted.failure())
+        .ifPresentOrElse(thrown -> steps.failed(step, thrown), () -> steps.forget(step));
+    return !Boolean.FALSE.equals(accepted.value());
+  }
+
+  private void map(Waiting next, Trigger trigger) {
+    Change change = next.latest;
+    Set<String> names = new LinkedHashSet<>();
+    Throwable failure = null;
+    boolean unmapped = next.dropped;
+    List<Fact<byte[]>> threw = new ArrayList<>();
+    for (Fact<byte[]> version : trigger.earlier()) {
+      Names some = sources().mapped(Optional.of(version));
+      names.addAll(some.valid());
+      failure = some.failure() == null ? failure : some.failure();
+      unmapped |= some.failure() instanceof UnreadableException;
+      if (isRetryable(some) && next.retries < MAX_RETRIES_OF_OLD) {
+        threw.add(version);
+      }
+    }
+    Names after = sources().mapped(change.after());
+    names.addAll(after.valid());
+    failure = after.failure() == null ? failure : after.failure();
+    unmapped |= after.failure() instanceof UnreadableException;
+    // A change that overtook the scan has the last word on whether the fact is a problem.
+    if (!next.ofScan || isCurrent(change)) {
+      String step = step(change.key().text());
+      if (failure != null) {
+        steps.failed(step, failure);
+      }
+      if (after.failure() == null) {
+        steps.forget(step);
+      }
+      if (isRetryable(after) || !threw.isEmpty()) {
+        retryLater(change.key().text(), threw, next.retries + 1);
+      }
+    }
+    if (!next.ofScan && sources().filterOf(change.key()).isPresent()) {
+      sources().ownerOf(change.key()).ifPresent(names::add);
+    }
+    next.wake.wake(names, trigger);
+    if (unmapped) {
+      next.wake.unmapped();
+    }
+  }
+
+  private static boolean isRetryable(Names names) {
+    return !names.complete() && !(names.failure() instanceof UnreadableException);
+  }
+
+  private void retryLater(String fact, List<Fact<byte[]>> earlier, int retries) {
+    boolean first;
+    synchronized (this) {
+      first = !retrying.containsKey(fact);
+      Set<Fact<byte[]>> versions = retrying.computeIfAbsent(fact, same -> new LinkedHashSet<>());
+      earlier.stream().limit(MAX_VERSIONS - versions.size()).forEach(versions::add);
+    }
+    if (first) {
+      long delay = steps.backoffNanos(retries, SLOW_NANOS, Task.HUNG_NANOS);
+      context.time().schedule(delay, () -> retry(fact, retries));
+    }
+  }
+
+  private void retry(String fact, int retries) {
+    FactKey<byte[]> key = Keys.raw(fact);
+    Change current = new Change(key, Optional.empty(), context.informer().view().get(key));
+    boolean failing = steps.isFailing(step(fact));
+    synchronized (this) {
+      Set<Fact<byte[]>> earlier = retrying.remove(fact);
+      if (closed || earlier == null || (earlier.isEmpty() && !failing)) {
+        return;
+      }
+      Waiting again =
+          waiting.computeIfAbsent(
+              new Request(fact, onChange), same -> new Waiting(current, onChange, false));
+      again.earlier.addAll(earlier);
+      again.onlyUpdates = false;
+      again.retries = retries;
+    }
+    start();
   }
 
   private boolean isCurrent(Change change) {
@@ -249,6 +354,7 @@ final class WakeFunctions {
     List<Caller> left;
     synchronized (this) {
       closed = true;
+      retrying.clear();
       waiting.clear();
       scanned.clear();
       left = List.copyOf(callers);
