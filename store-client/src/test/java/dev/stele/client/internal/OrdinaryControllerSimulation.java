@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal;
+
+import dev.stele.client.StoreClient;
+import dev.stele.client.controller.Controller;
+import dev.stele.client.controller.Effect;
+import dev.stele.client.controller.Next;
+import dev.stele.client.controller.Pass;
+import dev.stele.client.internal.OrdinaryReconciler.Spec;
+import dev.stele.client.internal.controller.HabitMutant;
+import dev.stele.client.internal.controller.Mutant;
+import dev.stele.client.internal.controller.SimulatedParts;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs a generated {@link OrdinaryReconciler} through restarts, failovers and store faults, while
+ * users write, delete and recreate its facts. Each effect runs once per identity. After the faults,
+ * the children converge, and the reconciliations of each key stay bounded.
+ */
+final class OrdinaryControllerSimulation implements AutoCloseable {
+  /** Some are prefixes of others, and one is also the name of a child. */
+  private static final List<String> OWNERS = List.of("web", "web/canary", "web/0", "db");
+
+  private static final List<String> IMAGES = List.of("v1", "v2", "v3", Spec.BROKEN);
+
+  /** Not created by the controller, which must leave it alone. */
+  private static final String FOREIGN = "instance/manual/0";
+
+  private static final int ROUNDS = 60;
+
+  private final Random random;
+  private final HabitMutant mutant;
+  private final List<String> violations = new ArrayList<>();
+  private final SimulatedCluster cluster;
+  private final SimulatedStore store;
+  private final List<Instance> processes = new ArrayList<>();
+  private final Map<String, Long> highestTokens = new HashMap<>();
+  private final Set<String> effectIds = new HashSet<>();
+  private final Set<String> identities = new HashSet<>();
+  private final Map<String, String> deployed = new HashMap<>();
+  private final Map<String, Integer> passes = new HashMap<>();
+  private int counter;
+  private boolean calm;
+  private int maxPasses = Integer.MAX_VALUE;
+
+  final OrdinaryReconciler habits;
+
+  OrdinaryControllerSimulation(long seed, HabitMutant mutant) {
+    // Consecutive seeds give Random similar first values.
+    this.random = new Random(new Random(seed).nextLong());
+    this.mutant = mutant;
+    this.habits = OrdinaryReconciler.generate(random);
+    this.cluster = new SimulatedCluster(random, violations);
+    this.store = cluster.store;
+    store.write(FOREIGN, "manual");
+  }
+
+  private final class Instance {
+    private final SimulatedProcess life =
+        new SimulatedProcess(cluster.time, random, OrdinaryControllerSimulation.this::advance);
+    private final StoreClient client = cluster.client(life, "p" + ++counter);
+    private final SimulatedParts parts =
+        new SimulatedParts(client, life, life, life::leases, Mutant.NONE);
+    private final Controller controller =
+        habits.configure(mutant.controller("apps", client, life, parts)).start(this::reconcile);
+
+    private Next reconcile(Pass<String> pass) throws Exception {
+      String name = pass.key().name();
+      if (passes.merge(name, 1, Integer::sum) > maxPasses || !violations.isEmpty()) {
+        violations.add(name + " was reconciled more than " + maxPasses + " times");
+        return Next.done();
+      }
+      misbehave();
+      long token = pass.token();
+      return habits.reconcile(pass, life, (action, spec) -> new Cloud(name, token, action, spec));
+    }
+
+    private void misbehave() throws InterruptedException {
+      if (!calm && random.nextInt(12) == 0) {
+        life.take(TimeUnit.MILLISECONDS.toNanos(random.nextInt(300)));
+      }
+      if (!calm && random.nextInt(12) == 0) {
+        throw new IllegalStateException("the cloud is unavailable");
+      }
+    }
+
+    /** An external system that fences each key, and can fail before or after it acts. */
+    private final class Cloud implements Effect {
+      private final String name;
+      private final long token;
+      private final String action;
+      private final Spec spec;
+
+      Cloud(String name, long token, String action, Spec spec) {
+        this.name = name;
+        this.token = token;
+        this.action = action;
+        this.spec = spec;
+      }
+
+      private void fence() {
+        if (highestTokens.merge(name, token, Math::max) > token) {
+          throw new IllegalStateException("an old token");
+        }
+      }
+
+      @Override
+      public void run(String id) throws InterruptedException {
+        misbehave();
+        fence();
+        boolean isNew = effectIds.add(id);
+        if (isNew ? !identities.add(identity(action, name, spec)) : !habits.repeatable()) {
+          violations.add("the effect ran twice: " + identity(action, name, spec));
+        }
+        if (isNew && action.equals("deploy")) {
+          deployed.put(name + " " + spec.life(), spec.image());
+        }
+        misbehave();
+      }
+
+      @Override
+      public Seen look(String id) {
+        fence();
+        return effectIds.contains(id) ? Seen.DONE : Seen.NOT_DONE;
+      }
+    }
+  }
+
+  private static String identity(String action, String name, Spec spec) {
+    return action
+        + " "
+        + name
+        + " "
+        + spec.life()
+        + (action.equals("rent") ? "" : "." + spec.release());
+  }
+
+  /** Returns the violations. */
+  List<String> run() {
+    startProcesses();
+    for (int round = 0; round < ROUNDS && violations.isEmpty(); round++) {
+      cluster.time.scheduleUnnoticed(TimeUnit.MILLISECONDS.toNanos(random.nextInt(300)), this::act);
+      advance(TimeUnit.MILLISECONDS.toNanos(random.nextInt(random.nextInt(6) == 0 ? 5_000 : 400)));
+    }
+    calm = true;
+    store.faultPercent = 0;
+    store.faults.heal();
+    startProcesses();
+    awaitConvergence("after the faults");
+    checkRepairs();
+    checkBounds();
+    return violations.stream().limit(3).toList();
+  }
+
+  private void startProcesses() {
+    while (processes.size() < 2) {
+      processes.add(new Instance());
+    }
+  }
+
+  private void crash(Instance process) {
+    process.life.end();
+    process.client.close();
+    processes.remove(process);
+  }
+
+  private Optional<String> body(String key) {
+    return Optional.ofNullable(store.now().get(key)).map(fact -> fact.getBody().toStringUtf8());
+  }
+
+  private Optional<Spec> spec(String name) {
+    return body("app/" + name).map(Spec::parse);
+  }
+
+  private void apply(String name, int replicas, String image) {
+    Spec old = spec(name).orElse(new Spec(++counter, 0, "", 0));
+    int release = image.equals(old.image()) ? old.release() : ++counter;
+    store.write("app/" + name, new Spec(old.life(), replicas, image, release).body(""));
+  }
+
+  private void act() {
+    if (calm) {
+      return;
+    }
+    String name = OWNERS.get(random.nextInt(OWNERS.size()));
+    String child = "instance/" + name + "/" + random.nextInt(3);
+    Optional<Instance> process = processes.stream().skip(random.nextInt(2)).findFirst();
+    switch (random.nextInt(24)) {
+      case 0, 1, 2, 3, 4, 5 -> apply(name, random.nextInt(4), IMAGES.get(random.nextInt(4)));
+      case 6, 7 -> spec(name).ifPresent(same -> apply(name, same.replicas(), same.image()));
+      case 8, 9 -> store.write("app/" + name, (String) null);
+      case 10 -> {
+        store.write("app/" + name, (String) null);
+        apply(name, 2, "v1");
+      }
+      case 11 -> {
+        apply(name, 3, "v1");
+        cluster.time.scheduleUnnoticed(
+            TimeUnit.MILLISECONDS.toNanos(random.nextInt(200)),
+            () -> store.write("app/" + name, (String) null));
+      }
+      case 12 -> store.write(child, (String) null);
+      case 13 -> body(child).ifPresent(old -> store.write(child, "edited"));
+      case 14 -> process.ifPresent(this::crash);
+      case 15 -> List.copyOf(processes).forEach(this::crash);
+      case 16 -> process.ifPresent(it -> it.life.pause(TimeUnit.SECONDS.toNanos(5)));
+      case 17 -> store.faultPercent = random.nextInt(3) * 20;
+      case 18 -> {
+        cluster.nodes.forEach(SimulatedWatches::cutAll);
+        store.compact();
+      }
+      default -> startProcesses();
+    }
+  }
+
+  private void advance(long nanos) {
+    long step = Math.min(200_000_000L, Math.max(2_000_000L, nanos / 20));
+    for (long left = nanos; left > 0; ) {
+      long some = Math.min(left, 1 + (long) (step * random.nextDouble()));
+      cluster.time.advance(Duration.ofNanos(some));
+      left -= some;
+      cluster.nodes.get(random.nextInt(cluster.nodes.size())).step(calm ? 0 : random.nextInt(3));
+      List.copyOf(processes).forEach(process -> process.life.step());
+    }
+  }
+
+  private void advanceSeconds(int seconds) {
+    for (int i = 0; i < seconds && violations.isEmpty(); i++) {
+      advance(TimeUnit.SECONDS.toNanos(1));
+    }
+  }
+
+  /** Without any help from a timer, which would take {@link OrdinaryReconciler#POLL}. */
+  private void checkRepairs() {
+    if (habits.children()) {
+      apply("web", 2, "v1");
+      awaitConvergence("after a change");
+      advanceSeconds(2);
+      store.write("instance/web/1", (String) null);
+      store.write("instance/web/9", "stray");
+      awaitConvergence("after its children were changed");
+    }
+  }
+
+  private void awaitConvergence(String when) {
+    for (int i = 0; i < 45 && !differences().isEmpty(); i++) {
+      advanceSeconds(1);
+    }
+    if (!differences().isEmpty()) {
+      violations.add("no convergence " + when + ": " + differences());
+    }
+  }
+
+  private List<String> differences() {
+    List<String> differences = new ArrayList<>();
+    Map<String, String> wanted = new TreeMap<>(Map.of(FOREIGN, "manual"));
+    for (String name : OWNERS) {
+      Spec spec = spec(name).orElse(null);
+      if (spec == null) {
+        body("control/children/" + name + "/instance")
+            .or(() -> body("status/" + name))
+            .ifPresent(left -> differences.add(name + " has left " + left));
+        continue;
+      }
+      if (habits.children()) {
+        spec.instances().forEach((id, body) -> wanted.put("instance/" + name + "/" + id, body));
+      }
+      if ((habits.rents() && !identities.contains(identity("rent", name, spec)))
+          || (habits.deploys() && !spec.image().equals(deployed.get(name + " " + spec.life())))) {
+        differences.add("an effect of " + name + " has not run for " + spec);
+      }
+    }
+    Map<String, String> actual = new TreeMap<>();
+    store.now().keySet().stream()
+        .filter(key -> key.startsWith("instance/"))
+        .forEach(key -> actual.put(key, body(key).orElseThrow()));
+    if (!actual.equals(wanted)) {
+      differences.add("the children are " + actual + " instead of " + wanted);
+    }
+    return differences;
+  }
+
+  /** A change costs a bounded number of reconciliations, and the status names each loop. */
+  private void checkBounds() {
+    advanceSeconds(10);
+    passes.clear();
+    maxPasses = habits.loops() ? 35 : 18;
+    apply("web", 3, "v2");
+    apply("db", 1, Spec.BROKEN);
+    advanceSeconds(90);
+    Set<String> listed = new TreeSet<>();
+    for (Instance process : processes) {
+      process.controller.status().failing().forEach(key -> listed.add(key.name()));
+      process.controller.status().problems().forEach(it -> violations.add(it.toString()));
+    }
+    if (!listed.contains("db") || listed.contains("web") != habits.loops()) {
+      violations.add("the status lists " + listed);
+    }
+    if (!habits.loops() && passes.getOrDefault("web", 0) > 6) {
+      violations.add("one change took " + passes.get("web") + " reconciliations");
+    }
+    OWNERS.forEach(name -> apply(name, 1, "v3"));
+    maxPasses = Integer.MAX_VALUE;
+    long revision = store.revision();
+    advanceSeconds(3);
+    if (!differences().isEmpty()) {
+      violations.add("a user's change waited for a backoff: " + differences());
+    }
+    advanceSeconds(12);
+    if (habits.shards() == 0 && store.applied.getOrDefault("ordinary", 0L) < revision) {
+      violations.add("revision " + revision + " is not reported as applied: " + store.applied);
+    }
+  }
+
+  @Override
+  public void close() {
+    List.copyOf(processes).forEach(this::crash);
+    cluster.close();
+  }
+}
