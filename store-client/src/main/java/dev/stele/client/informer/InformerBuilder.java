@@ -29,6 +29,10 @@ public interface InformerBuilder {
    * Keeps a copy in this directory, which is created if it is missing, so that the next process
    * starts from it and fetches only newer changes. Informers can share a directory only if their
    * selections differ.
+   *
+   * <p>{@link Informer#atLeast} and the listeners wait up to 3 s for those changes. If the store
+   * does not respond, they get the copy. {@link Informer#view} returns the copy as soon as it is
+   * loaded.
    */
   InformerBuilder cache(Path directory);
 

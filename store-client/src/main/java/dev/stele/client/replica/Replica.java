@@ -26,7 +26,8 @@ import java.util.Optional;
  */
 public interface Replica extends AutoCloseable {
   /**
-   * Waits until a state is loaded.
+   * Waits until a state is loaded. If that is a file's, it also waits up to 3 s for the store's
+   * state, but not beyond {@code atMost}. If the store does not respond, it returns normally.
    *
    * @throws dev.stele.client.error.UnavailableException if none is loaded within {@code atMost}, or
    *     if the thread is interrupted (its interrupt status stays set); the message says what was

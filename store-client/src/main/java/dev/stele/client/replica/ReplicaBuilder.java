@@ -31,8 +31,9 @@ public interface ReplicaBuilder {
    * created if it is missing. Replicas of different selections may share one; two of the same
    * selection may not.
    *
-   * <p>The cache is written a second after startup, then at most every 30 s, and on close. A
-   * replica that starts from its cache knows the authors ({@code by()}) of later changes only.
+   * <p>The cache is written a second after startup, then at most every 30 s, and when the replica
+   * or its client closes. A replica that starts from its cache knows the authors ({@code by()}) of
+   * later changes only.
    */
   ReplicaBuilder cache(Path directory);
 

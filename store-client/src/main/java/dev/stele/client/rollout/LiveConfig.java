@@ -25,7 +25,8 @@ import java.util.Optional;
  */
 public interface LiveConfig<T> extends AutoCloseable {
   /**
-   * Waits until settings are loaded.
+   * Waits until settings are loaded. If they are from the cache, it also waits up to 3 s for the
+   * store's, but not beyond {@code atMost}. If the store does not respond, it returns normally.
    *
    * @throws dev.stele.client.error.UnavailableException if none are loaded within {@code atMost},
    *     or the thread is interrupted (its interrupt status stays set); the message has the cause

@@ -28,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -93,6 +94,46 @@ final class InformerTest {
       view.iterator().next().body()[0]++;
       assertThat(view.get(key).orElseThrow().body()).containsExactly(0);
       assertThat(view).containsExactly(view.get(key).orElseThrow());
+    }
+  }
+
+  @Test
+  void anIndexFunctionThatThrewIsCalledAgainAndLeavesNoOldEntry() {
+    AtomicBoolean failing = new AtomicBoolean();
+    Index<byte[]> index =
+        Index.of(
+            Kinds.raw("x"),
+            fact -> {
+              if (failing.get()) {
+                throw new IllegalStateException("the directory is away");
+              }
+              return List.of("at " + fact.modRevision());
+            });
+    try (Informer informer = draft().select(Kinds.raw("x"), "").index(index).start()) {
+      a().begins().page(10, true, fact(2, "x/a"));
+      failing.set(true);
+      a().events(false, put(11, "x/a"));
+      cluster.time.advance(Duration.ofSeconds(4));
+      assertThat(informer.view().unreadable()).hasSize(1);
+      failing.set(false);
+      cluster.time.advance(Duration.ofSeconds(4));
+      assertThat(informer.view().unreadable()).isEmpty();
+      assertThat(informer.view().by(index, "at 11")).hasSize(1);
+      assertThat(informer.view().by(index, "at 2")).isEmpty();
+    }
+  }
+
+  @Test
+  void aListenerThatHangsShowsInTheStatus() {
+    try (Informer informer = listed()) {
+      informer.listen(
+          changes -> {
+            cluster.time.suspend(Duration.ofMinutes(1));
+            informer.status().trouble().ifPresent(reported::add);
+          });
+      assertThat(reported)
+          .containsExactly("cannot notify listener 1: the call has not returned after 60 s");
+      assertThat(informer.status().trouble()).isEmpty();
     }
   }
 

@@ -169,6 +169,61 @@ final class LiveConfigTest {
   }
 
   @Test
+  void refusedSettingsAreRetriedDuringAnOutage() throws Exception {
+    try (LiveConfig<Integer> config = on80()) {
+      broken = 81;
+      a().events(false, put(11, KEY, port("81")));
+      cluster.time.random = 0.5;
+      cluster.stop("a:1");
+      cluster.time.advance(Duration.ofSeconds(90));
+      assertThat(config.get()).isEqualTo(80);
+      broken = -1;
+      cluster.time.advance(Duration.ofSeconds(30));
+      assertThat(config.get()).isEqualTo(81);
+    }
+  }
+
+  @Test
+  void cachedSettingsThatCouldNotBeAppliedAreRetriedDuringAnOutage() throws Exception {
+    try (LiveConfig<Integer> config = draft().cache(directory).start()) {
+      a().begins().page(10, true, fact(10, KEY, port("80")));
+      assertThat(config.get()).isEqualTo(80);
+    }
+    cluster.time.random = 0.5;
+    cluster.stop("a:1");
+    broken = 80;
+    try (LiveConfig<Integer> config = draft().cache(directory).start()) {
+      cluster.time.advance(Duration.ofSeconds(90));
+      assertThat(config.refusal().orElseThrow()).contains("port 80 is taken");
+      broken = -1;
+      cluster.time.advance(Duration.ofSeconds(30));
+      assertThat(config.get()).isEqualTo(80);
+
+      cluster.restart("a:1", cluster.a);
+      cluster.time.advance(Duration.ofSeconds(10));
+      a().begins().events(false, put(11, KEY, port("81")));
+      assertThat(config.get()).isEqualTo(81);
+    }
+  }
+
+  @Test
+  void aCallbackThatHangsShowsInTheStatus() {
+    List<LiveConfig<Integer>> config = new ArrayList<>();
+    List<String> troubles = new ArrayList<>();
+    config.add(
+        draft()
+            .onChange(
+                port -> {
+                  cluster.time.suspend(Duration.ofMinutes(1));
+                  config.get(0).status().trouble().ifPresent(troubles::add);
+                })
+            .start());
+    a().begins().page(10, true, fact(10, KEY, port("80")));
+    assertThat(troubles).singleElement().asString().contains("has not returned after 60 s");
+    assertThat(config.get(0).status().trouble()).isEmpty();
+  }
+
+  @Test
   void explainsWhyNoSettingsExistYet() {
     try (LiveConfig<Integer> config = draft().start()) {
       a().begins().page(10, true, fact(10, KEY, port("eighty")));

@@ -7,6 +7,7 @@ import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.background.RunningCalls;
 import dev.stele.client.internal.codec.FactCopies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
@@ -30,6 +31,9 @@ import org.jspecify.annotations.Nullable;
 
 /** An informer: a replica, plus the listeners and callers that wait for its states. */
 final class DefaultInformer implements Informer {
+  private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   private final Informers informers;
   private final ViewIndexer indexer;
   private final Scheduler time;
@@ -39,7 +43,16 @@ final class DefaultInformer implements Informer {
   private final Set<Listening> listeners = ConcurrentHashMap.newKeySet();
   private final BackgroundSteps steps;
   private final AtomicInteger listenerNumbers = new AtomicInteger();
+  private final RunningCalls running;
+  private final AtomicBoolean reindex = new AtomicBoolean();
   private volatile @Nullable DefaultInformerView view;
+
+  /** What listeners see: the view, once the {@link Startup} is over. */
+  private volatile @Nullable DefaultInformerView announced;
+
+  private volatile boolean stopped;
+  private boolean reindexScheduled;
+  private int reindexes;
 
   /**
    * Creates an informer without starting it.
@@ -51,7 +64,7 @@ final class DefaultInformer implements Informer {
       Informers informers,
       Scheduler time,
       ViewIndexer indexer,
-      Function<Consumer<DefaultReplicaView>, Attachment> attach,
+      Function<SharedReplicas.Receiver, Attachment> attach,
       EpochTracker client) {
     this.informers = informers;
     this.indexer = indexer;
@@ -59,6 +72,7 @@ final class DefaultInformer implements Informer {
     this.attachment = attach.apply(this::show);
     this.replica = attachment.replica();
     this.steps = new BackgroundSteps("the informer of " + replica.selected(), time);
+    this.running = new RunningCalls(steps.owner(), time);
     this.waits = new RevisionWaits(client, time, replica.executor(), replica::requestProgress);
   }
 
@@ -67,14 +81,42 @@ final class DefaultInformer implements Informer {
   }
 
   /** The replica delivers one state at a time. */
-  private void show(DefaultReplicaView state) {
-    DefaultInformerView before = view;
-    DefaultInformerView now = indexer.show(before, state);
+  private void show(DefaultReplicaView state, boolean starting) {
+    DefaultInformerView now = running.get("decode and index its facts", () -> index(state));
     view = now;
+    if (starting) {
+      return;
+    }
+    DefaultInformerView before = announced;
+    announced = now;
     if (before == null || before.facts() != now.facts()) {
       listeners.forEach(Listening::post);
     }
     waits.reached(now);
+  }
+
+  /** Codecs and index functions that threw are called again, with backoff. */
+  private DefaultInformerView index(DefaultReplicaView state) {
+    DefaultInformerView now = indexer.show(view, state);
+    if (reindex.getAndSet(false)) {
+      reindexScheduled = false;
+      now = indexer.retry(now, state);
+    }
+    if (!indexer.hasFailed(now)) {
+      reindexes = 0;
+    } else if (!reindexScheduled && !stopped) {
+      reindexScheduled = true;
+      reindexes++;
+      time.schedule(
+          steps.backoffNanos(reindexes, PAUSE_NANOS, MAX_PAUSE_NANOS),
+          () -> {
+            if (!stopped) {
+              reindex.set(true);
+              attachment.post();
+            }
+          });
+    }
+    return now;
   }
 
   @Override
@@ -105,11 +147,15 @@ final class DefaultInformer implements Informer {
     // The informer's own view, which lags behind the replica's if a codec or an index blocks.
     Optional<ReplicaStatus.State> state = Optional.ofNullable(view).map(DefaultReplica::state);
     Optional<String> trouble =
-        below.trouble().or(() -> steps.problems().stream().findFirst().map(Problem::toString));
+        below
+            .trouble()
+            .or(() -> steps.problems().stream().findFirst().map(Problem::toString))
+            .or(() -> running.problems().stream().findFirst().map(Problem::toString));
     return new ReplicaStatus(state, below.refused(), trouble, below.passedOver());
   }
 
   void endWaits() {
+    stopped = true;
     waits.close();
   }
 
@@ -124,9 +170,6 @@ final class DefaultInformer implements Informer {
 
   /** A listener, and the facts that it knows of. */
   final class Listening implements Subscription {
-    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
-
     private final Consumer<? super List<Change>> listener;
     private final SerialExecutor calls;
     private final String step = "notify listener " + listenerNumbers.incrementAndGet();
@@ -166,7 +209,7 @@ final class DefaultInformer implements Informer {
     }
 
     private void announce() {
-      DefaultInformerView now = view;
+      DefaultInformerView now = announced;
       FactTable before = delivered;
       if (closed || now == null || before == now.facts()) {
         return;
@@ -181,12 +224,7 @@ final class DefaultInformer implements Informer {
       Throwable failure =
           before != null && changes.isEmpty()
               ? null
-              : ApplicationCode.run(
-                  () ->
-                      listener.accept(
-                          listener instanceof Informers.ReadOnlyListener
-                              ? changes
-                              : copies(changes)));
+              : ApplicationCode.run(() -> running.run(step, () -> deliver(changes)));
       if (failure == null) {
         delivered = now.facts();
         deliveredRevision = now.revision();
@@ -197,6 +235,10 @@ final class DefaultInformer implements Informer {
           time.schedule(steps.backoffNanos(failures, PAUSE_NANOS, MAX_PAUSE_NANOS), this::retry);
         }
       }
+    }
+
+    private void deliver(List<Change> changes) {
+      listener.accept(listener instanceof Informers.ReadOnlyListener ? changes : copies(changes));
     }
 
     /** Copies on demand, because the first call has all facts. */

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.replica;
 
+import dev.stele.client.controller.Problem;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.RunningCalls;
 import dev.stele.client.internal.check.ClientClosed;
+import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.replica.Replica;
@@ -13,11 +17,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A replica. It wires up its components. */
 final class DefaultReplica implements Replica {
   private final ViewPublisher publisher;
+  private final Scheduler time;
+  private final RunningCalls running;
   private final ReplicaSync sync;
   private final Watches watches;
   private final ReplicaProblems problems;
@@ -25,22 +32,28 @@ final class DefaultReplica implements Replica {
   private final Consumer<DefaultReplica> onClose;
 
   DefaultReplica(
-      ViewPublisher publisher,
+      ReplicaContext context,
       ReplicaSync sync,
       Watches watches,
-      ReplicaProblems problems,
+      RunningCalls running,
       @Nullable CopyWriter copyWriter,
       Consumer<DefaultReplica> onClose) {
-    this.publisher = publisher;
+    this.publisher = context.publisher();
+    this.time = context.time();
+    this.running = running;
     this.sync = sync;
     this.watches = watches;
-    this.problems = problems;
+    this.problems = context.problems();
     this.copyWriter = copyWriter;
     this.onClose = onClose;
   }
 
   void begin() {
     sync.begin();
+  }
+
+  Startup startup() {
+    return sync.startup;
   }
 
   TracedWrites traces() {
@@ -59,9 +72,11 @@ final class DefaultReplica implements Replica {
 
   @Override
   public void awaitReady(Duration atMost) {
+    long sinceNanos = time.nanoTime();
     if (publisher.await(null, atMost).isEmpty()) {
       throw nothingYet();
     }
+    sync.startup.await(ApplicationCode.nanos(atMost) - (time.nanoTime() - sinceNanos));
   }
 
   @Override
@@ -89,7 +104,7 @@ final class DefaultReplica implements Replica {
 
   private String why() {
     String refused = publisher.refused().map(last -> "refused: " + last.reason()).orElse("");
-    String troubles = problems.troubles().orElse("");
+    String troubles = trouble().orElse("");
     String files = String.join("; ", problems.passedOver());
     String all = String.join("; ", refused, troubles, files).replaceAll("^(; )+|(; )+$", "");
     return all.isEmpty() ? "no usable file, and no response from the store yet" : all;
@@ -100,8 +115,14 @@ final class DefaultReplica implements Replica {
     return new ReplicaStatus(
         Optional.ofNullable(publisher.served()).map(DefaultReplica::state),
         publisher.refused(),
-        problems.troubles(),
+        trouble(),
         problems.passedOver());
+  }
+
+  private Optional<String> trouble() {
+    return Stream.concat(
+            problems.troubles().stream(), running.problems().stream().map(Problem::toString))
+        .reduce((first, second) -> first + "; " + second);
   }
 
   /** What it selects, for log lines. */
@@ -118,7 +139,7 @@ final class DefaultReplica implements Replica {
   void clientClosed() {
     watches.close();
     problems.begin(ReplicaProblems.About.STORE, ClientClosed.exception().getMessage());
-    publisher.close();
+    finish();
   }
 
   @Override
@@ -126,11 +147,16 @@ final class DefaultReplica implements Replica {
     onClose.accept(this);
     sync.close();
     watches.close();
+    finish();
+  }
+
+  private void finish() {
     if (copyWriter != null) {
       // Readers see a state before the writer is notified of it.
       Optional.ofNullable(publisher.served()).ifPresent(copyWriter::changed);
       copyWriter.close();
     }
     publisher.close();
+    sync.startup.end();
   }
 }

@@ -95,6 +95,7 @@ final class DiskCopy {
     private long writtenNanos;
     private long tookNanos;
     private boolean waiting;
+    private boolean confirmed;
     private boolean closed;
 
     CopyWriter(
@@ -109,6 +110,18 @@ final class DiskCopy {
     synchronized void has(DefaultReplicaView view) {
       written = view;
       writtenNanos = time.nanoTime();
+    }
+
+    /**
+     * The store has confirmed this state. The first time, the copy is renewed soon, as is its age.
+     */
+    synchronized void confirmed(DefaultReplicaView view) {
+      if (!confirmed && written != null) {
+        written = null;
+        waiting = false;
+        changed(view);
+      }
+      confirmed = true;
     }
 
     /** Readers see another state now. */

@@ -149,12 +149,12 @@ public final class Informers implements AutoCloseable {
               informers,
               informers.replicas.time(),
               new ViewIndexer(selected.values(), indexes),
-              onSwitch ->
+              receiver ->
                   informers.shared.attach(
                       new ReplicaKey(
                           Set.copyOf(selected.keySet()), maxBytes, Optional.ofNullable(directory)),
                       () -> replica(selection),
-                      onSwitch),
+                      receiver),
               informers.client);
       informers.open.add(informer);
       informer.begin();

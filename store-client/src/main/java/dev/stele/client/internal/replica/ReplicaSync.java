@@ -16,19 +16,21 @@ import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.concurrent.SerialExecutor;
+import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
 import dev.stele.client.internal.replica.ReplicaProblems.About;
 import dev.stele.client.internal.replica.SnapshotFiles.PublishedSnapshots;
 import dev.stele.client.internal.watch.Subscription.FreshnessListener;
 import dev.stele.client.internal.watch.Watches;
+import dev.stele.client.replica.ReplicaSource;
 import dev.stele.snapshot.SnapshotHeader;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -71,13 +73,15 @@ final class ReplicaSync {
   final TracedWrites traces = new TracedWrites();
   final Set<SkippedFacts> skipped = ConcurrentHashMap.newKeySet();
 
+  final Startup startup;
+
   private final ReplicaContext context;
   private final Watches watches;
   private final SerialExecutor steps;
   private final Optional<DiskCopy> copy;
   private final PublishedSnapshots published;
   private final Duration progress;
-  private final Consumer<DefaultReplicaView> onCopy;
+  private final @Nullable CopyWriter copyWriter;
   private final AtomicInteger failures = new AtomicInteger();
   private @Nullable String name;
   private @Nullable DefaultReplicaView base;
@@ -92,7 +96,7 @@ final class ReplicaSync {
       Watches watches,
       SerialExecutor steps,
       Optional<DiskCopy> copy,
-      Consumer<DefaultReplicaView> onCopy,
+      @Nullable CopyWriter copyWriter,
       PublishedSnapshots published,
       Duration progress,
       @Nullable String name) {
@@ -100,7 +104,8 @@ final class ReplicaSync {
     this.watches = watches;
     this.steps = steps;
     this.copy = copy;
-    this.onCopy = onCopy;
+    this.copyWriter = copyWriter;
+    this.startup = new Startup(context.time());
     this.published = published;
     this.progress = progress;
     this.name = name;
@@ -118,17 +123,45 @@ final class ReplicaSync {
   private void beginWithCopy(DefaultReplicaView own) {
     Optional<String> refusal = evaluate(own);
     if (refusal.isEmpty()) {
-      onCopy.accept(own);
+      Objects.requireNonNull(copyWriter).has(own);
       base = own;
     } else {
       context.problems().passOver("the disk copy: " + refusal.get());
+      retryCopy();
+    }
+  }
+
+  /** During an outage, nothing else would give the validator another chance. */
+  private void retryCopy() {
+    context.time().schedule(ViewPublisher.AGAIN_NANOS, () -> steps.post(this::offerCopyAgain));
+  }
+
+  private void offerCopyAgain() {
+    if (closed || hasWatchedState || context.publisher().served() != null) {
+      return;
+    }
+    Optional<DefaultReplicaView> own = copy.flatMap(DiskCopy::load);
+    if (own.isPresent() && adopt(own.get()).isEmpty()) {
+      base = own.get();
+      Optional.ofNullable(watch).ifPresent(Watch::close);
+      follow();
+    } else if (own.isPresent()) {
+      retryCopy();
     }
   }
 
   private Optional<String> evaluate(DefaultReplicaView file) {
-    return context.epochs().isOtherCluster(file.clusterId())
-        ? Optional.of("it is of another cluster, " + file.clusterId())
-        : context.publisher().evaluate(file);
+    if (context.epochs().isOtherCluster(file.clusterId())) {
+      return Optional.of("it is of another cluster, " + file.clusterId());
+    }
+    if (waits > 0 || context.publisher().served() != null) {
+      return context.publisher().evaluate(file);
+    }
+    startup.setFromFile(true);
+    Optional<String> refusal = context.publisher().evaluate(file);
+    startup.setFromFile(refusal.isEmpty());
+    startup.endAfter(Startup.MAX_NANOS);
+    return refusal;
   }
 
   /** Takes a published snapshot if the replica has nothing, or only something old. */
@@ -221,8 +254,12 @@ final class ReplicaSync {
       return failed <= 1 ? 0 : Math.min(LIST_SPREAD_NANOS, doubledNanos);
     }
     long spreadNanos = FOLLOW_SPREAD_NANOS;
-    if (base == null) {
-      spreadNanos = context.publisher().served() == null ? EMPTY_SPREAD_NANOS : LIST_SPREAD_NANOS;
+    DefaultReplicaView served = context.publisher().served();
+    if (startup.isWaiting() && served != null && served.source() == ReplicaSource.DISK_COPY) {
+      // The program is waiting, and this costs the store no more than a start without the file.
+      spreadNanos = EMPTY_SPREAD_NANOS;
+    } else if (base == null) {
+      spreadNanos = served == null ? EMPTY_SPREAD_NANOS : LIST_SPREAD_NANOS;
     }
     return failed <= 1
         ? spreadNanos
@@ -249,9 +286,18 @@ final class ReplicaSync {
     watch = plan.start(next);
   }
 
-  /** The watch works. */
+  /** The watch has caught up, and has offered that state. */
   void isHealthy() {
     failures.set(0);
+    context.publisher().afterOffers(this::caughtUp);
+  }
+
+  private void caughtUp() {
+    DefaultReplicaView served = context.publisher().served();
+    if (copyWriter != null && served != null) {
+      copyWriter.confirmed(served);
+    }
+    startup.end();
   }
 
   /** Called when a watch has ended and delivered all its events. */
@@ -274,6 +320,9 @@ final class ReplicaSync {
       return;
     }
     failures.incrementAndGet();
+    if (cause instanceof ForbiddenException) {
+      startup.end();
+    }
     if (cause instanceof FencedException) {
       // Another process uses the name now. This replica continues without reports, because the data
       // matter more.
@@ -485,10 +534,11 @@ final class ReplicaSync {
           // The next call brings the state.
         }
         case LIVE -> context.problems().end(About.STORE);
-        case RECONNECTING ->
-            context
-                .problems()
-                .begin(About.STORE, status.cause().map(Throwable::getMessage).orElse("no node"));
+        case RECONNECTING -> {
+          String why = status.cause().map(Throwable::getMessage).orElse("no node");
+          context.problems().begin(About.STORE, why);
+          sync.startup.endAfter(Startup.AFTER_FAILURE_NANOS);
+        }
         case COMPACTED, CLOSED, FAILED -> sync.isOver(this, status);
       }
     }

@@ -2,6 +2,7 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
+import dev.stele.client.internal.background.RunningCalls;
 import dev.stele.client.internal.check.ClientClosed;
 import dev.stele.client.internal.check.Selectors;
 import dev.stele.client.internal.concurrent.Scheduler;
@@ -93,7 +94,7 @@ public final class Replicas implements AutoCloseable {
     private final Replicas replicas;
     private final Selection selection;
     private final List<SnapshotPlace> places = new ArrayList<>();
-    private Function<? super ReplicaView, Verdict> validator = view -> Verdict.accept();
+    private @Nullable Function<? super ReplicaView, Verdict> validator;
     private long maxBytes = Runtime.getRuntime().maxMemory() / SHARE_OF_HEAP;
     private Duration progress = Watches.DEFAULT_PROGRESS;
     private @Nullable Path directory;
@@ -180,9 +181,14 @@ public final class Replicas implements AutoCloseable {
           copy == null
               ? null
               : new CopyWriter(copy, time, serialExecutor(watches, problems, About.COPY), problems);
+      Function<? super ReplicaView, Verdict> check = validator;
+      RunningCalls running = new RunningCalls("the replica of " + selection, time);
       ViewPublisher publisher =
           new ViewPublisher(
-              validator,
+              view ->
+                  check == null
+                      ? Verdict.accept()
+                      : running.get("validate a new state", () -> check.apply(view)),
               time,
               serialExecutor(watches, problems, About.STORE),
               copyWriter == null ? onSwitch : onSwitch.andThen(copyWriter::changed));
@@ -194,13 +200,12 @@ public final class Replicas implements AutoCloseable {
               watches,
               serialExecutor(watches, problems, About.STORE),
               Optional.ofNullable(copy),
-              copyWriter == null ? view -> {} : copyWriter::has,
+              copyWriter,
               new PublishedSnapshots(places, selection, files, problems),
               progress,
               name);
       return replicas.add(
-          new DefaultReplica(
-              publisher, sync, watches, problems, copyWriter, replicas.open::remove));
+          new DefaultReplica(context, sync, watches, running, copyWriter, replicas.open::remove));
     }
 
     /**

@@ -8,10 +8,10 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +27,16 @@ final class SharedReplicas {
   /** Informers with equal values share a replica. */
   record ReplicaKey(Set<String> selections, long maxBytes, Optional<Path> directory) {}
 
+  /** Receives the states of a replica. */
+  interface Receiver {
+    /**
+     * Receives the newest state.
+     *
+     * @param starting whether it may be a file's, and the store may still respond in time
+     */
+    void show(DefaultReplicaView state, boolean starting);
+  }
+
   /** One replica and its subscribers. */
   private static final class Shared {
     private final DefaultReplica replica;
@@ -36,6 +46,7 @@ final class SharedReplicas {
 
     Shared(DefaultReplicaBuilder draft) {
       this.replica = draft.build(true, this::show);
+      replica.startup().onEnd(() -> attachments.forEach(Attachment::post));
     }
 
     private void show(DefaultReplicaView state) {
@@ -50,10 +61,7 @@ final class SharedReplicas {
    * @param draft creates the replica if there is none yet
    * @param onState receives states one at a time; if several are pending, only the newest
    */
-  Attachment attach(
-      ReplicaKey wanted,
-      Supplier<DefaultReplicaBuilder> draft,
-      Consumer<DefaultReplicaView> onState) {
+  Attachment attach(ReplicaKey wanted, Supplier<DefaultReplicaBuilder> draft, Receiver onState) {
     synchronized (this) {
       Shared shared = open.computeIfAbsent(wanted, first -> new Shared(draft.get()));
       shared.users++;
@@ -75,12 +83,11 @@ final class SharedReplicas {
     private final ReplicaKey wanted;
     private final Shared shared;
     private final boolean isFirst;
-    private final Consumer<DefaultReplicaView> onState;
+    private final Receiver onState;
     private final SerialExecutor calls;
     private boolean closed;
 
-    private Attachment(
-        ReplicaKey wanted, Shared shared, boolean isFirst, Consumer<DefaultReplicaView> onState) {
+    private Attachment(ReplicaKey wanted, Shared shared, boolean isFirst, Receiver onState) {
       this.wanted = wanted;
       this.shared = shared;
       this.isFirst = isFirst;
@@ -110,12 +117,14 @@ final class SharedReplicas {
       }
     }
 
-    private void post() {
+    /** Delivers the newest state, possibly again. */
+    void post() {
       calls.postReplaceable(
           () -> {
-            DefaultReplicaView now = shared.newest;
-            if (now != null) {
-              onState.accept(now);
+            if (shared.newest != null) {
+              // In this order, a file's state never passes for the store's.
+              boolean starting = shared.replica.startup().isWaiting();
+              onState.show(Objects.requireNonNull(shared.newest), starting);
             }
           });
     }

@@ -15,16 +15,18 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Derives an informer's view from each replica state: the unreadable facts and the index entries.
- * Both share pages with those of the previous state. Thread-safe.
+ * Both share pages with those of the previous state. Not thread-safe.
  */
 final class ViewIndexer {
 
@@ -32,6 +34,9 @@ final class ViewIndexer {
 
   private final Map<String, FactKind<?>> kinds = new HashMap<>();
   private final List<Index<?>> indexes;
+
+  /** Whether an index may have entries of an earlier version of a fact. */
+  private boolean hasLeftovers;
 
   ViewIndexer(Collection<FactKind<?>> selected, Collection<Index<?>> indexes) {
     selected.forEach(kind -> kinds.put(kind.name(), kind));
@@ -45,10 +50,10 @@ final class ViewIndexer {
       return new DefaultInformerView(state, before.broken(), before.indexes());
     }
     List<WatchEvent> broken = new ArrayList<>();
-    Map<Index<?>, IndexEntries.Changes> entries = new HashMap<>();
-    indexes.forEach(index -> entries.put(index, new IndexEntries.Changes()));
+    Map<Index<?>, IndexEntries.Changes> entries = noChanges();
+    FactTable wasBroken = before == null ? FactTable.EMPTY : before.broken();
     for (Change change : old.changesTo(state.facts())) {
-      index(change, broken, entries);
+      index(change, wasBroken, broken, entries);
     }
     Map<Index<?>, IndexEntries> found = new HashMap<>();
     entries.forEach(
@@ -56,8 +61,7 @@ final class ViewIndexer {
           IndexEntries there = before == null ? null : before.indexes().get(index);
           found.put(index, (there == null ? IndexEntries.EMPTY : there).with(changes));
         });
-    return new DefaultInformerView(
-        state, with(before == null ? FactTable.EMPTY : before.broken(), broken), found);
+    return new DefaultInformerView(state, with(wasBroken, broken), found);
   }
 
   private static FactTable with(FactTable there, List<WatchEvent> events) {
@@ -65,54 +69,79 @@ final class ViewIndexer {
   }
 
   private void index(
-      Change change, List<WatchEvent> broken, Map<Index<?>, IndexEntries.Changes> entries) {
-    String key = change.key().text();
-    Optional<String> reason = Optional.empty();
-    if (change.after().isPresent()) {
-      reason = fault(change.after().get());
+      Change change,
+      FactTable wasBroken,
+      List<WatchEvent> broken,
+      Map<Index<?>, IndexEntries.Changes> entries) {
+    if (change.before().isPresent()) {
+      boolean readable = wasBroken.get(change.key().utf8()).isEmpty();
+      entries.forEach(
+          (index, changes) -> {
+            changes.remove(unknown(change.key()));
+            Throwable thrown = forEachEntry(index, change.before().get(), changes::remove);
+            // Its earlier values are unknown now. With several indexes, a broken fact may have
+            // some.
+            hasLeftovers |= thrown != null && (readable || indexes.size() > 1);
+          });
     }
+    Optional<String> reason = change.after().flatMap(fact -> add(fact, entries));
     if (reason.isPresent()) {
-      Fact<byte[]> fact = change.after().get();
+      Fact<byte[]> fact = change.after().orElseThrow();
       broken.add(put(fact.key(), reason.get().getBytes(StandardCharsets.UTF_8), fact));
     } else if (change.before().isPresent()) {
-      broken.add(delete(FactKey.parse(ENTRY, key)));
+      broken.add(delete(FactKey.parse(ENTRY, change.key().text())));
     }
-    entries.forEach(
-        (index, changes) -> {
-          if (change.before().isPresent()) {
-            changes.remove(unknown(change.key()));
-            entries(index, change.before().get()).forEach(changes::remove);
-          }
-          change.after().ifPresent(fact -> entries(index, fact).forEach(changes::add));
-        });
+  }
+
+  /** Whether a codec or an index function has thrown, and has not succeeded since. */
+  boolean hasFailed(DefaultInformerView view) {
+    return hasLeftovers || view.broken().size() > 0;
+  }
+
+  /** Builds the view anew if a function that threw succeeds now. */
+  DefaultInformerView retry(DefaultInformerView view, DefaultReplicaView state) {
+    boolean rebuilds = hasLeftovers;
+    for (Fact<byte[]> fault : view.broken()) {
+      rebuilds =
+          rebuilds
+              || add(view.facts().get(fault.key().utf8()).orElseThrow(), noChanges()).isEmpty();
+    }
+    hasLeftovers = false;
+    return rebuilds ? show(null, state) : view;
+  }
+
+  private Map<Index<?>, IndexEntries.Changes> noChanges() {
+    Map<Index<?>, IndexEntries.Changes> entries = new LinkedHashMap<>();
+    indexes.forEach(index -> entries.put(index, new IndexEntries.Changes()));
+    return entries;
   }
 
   private static byte[] entry(String value, String key) {
     return (value + DefaultInformerView.SEPARATOR + key).getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Why a fact can't be used; empty when it can. */
-  private Optional<String> fault(Fact<byte[]> fact) {
+  /** Adds the entries of a fact. Returns why it cannot be used; empty when it can. */
+  private Optional<String> add(Fact<byte[]> fact, Map<Index<?>, IndexEntries.Changes> entries) {
     // Codecs and indexes are application code. One bad fact must not hide the others.
+    FactKind<?> kind = kinds.get(fact.key().kind().name());
     Throwable failure =
-        ApplicationCode.run(
-            () -> {
-              FactKind<?> kind = kinds.get(fact.key().kind().name());
-              if (kind != null) {
-                Bodies.decode(kind, fact.body());
-              }
-              for (Index<?> index : indexes) {
-                valuesOf(index, fact);
-              }
-            });
+        kind == null ? null : ApplicationCode.run(() -> Bodies.decode(kind, fact.body()));
+    for (Map.Entry<Index<?>, IndexEntries.Changes> index : entries.entrySet()) {
+      Throwable thrown = forEachEntry(index.getKey(), fact, index.getValue()::add);
+      if (thrown != null) {
+        index.getValue().add(unknown(fact.key()));
+        failure = failure == null ? thrown : failure;
+      }
+    }
     return Optional.ofNullable(failure).map(ApplicationCode::text);
   }
 
-  private static List<byte[]> entries(Index<?> index, Fact<byte[]> fact) {
-    Set<String> values = ApplicationCode.call(() -> valuesOf(index, fact)).value();
-    return values == null
-        ? List.of(unknown(fact.key()))
-        : values.stream().map(value -> entry(value, fact.key().text())).toList();
+  /** Returns what the index function threw, or null. */
+  private static @Nullable Throwable forEachEntry(
+      Index<?> index, Fact<byte[]> fact, Consumer<byte[]> action) {
+    return ApplicationCode.run(
+        () ->
+            valuesOf(index, fact).forEach(value -> action.accept(entry(value, fact.key().text()))));
   }
 
   private static byte[] unknown(FactKey<?> key) {

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,7 @@ final class ViewPublisher {
   private final Scheduler time;
   private final SerialExecutor serialExecutor;
   private final Consumer<DefaultReplicaView> onSwitch;
+  private final AtomicBoolean retrying = new AtomicBoolean();
   private volatile @Nullable DefaultReplicaView served;
   private volatile @Nullable Offer newest;
   private volatile CompletableFuture<@Nullable Void> change = new CompletableFuture<>();
@@ -84,6 +86,28 @@ final class ViewPublisher {
     serialExecutor.postReplaceable(this::evaluateNewest);
   }
 
+  /** Runs {@code action} once the states offered so far are accepted or refused. */
+  void afterOffers(Runnable action) {
+    serialExecutor.post(action);
+  }
+
+  /** No further offer may come: the store can be away, or send progress only once an hour. */
+  private void retryLater(Refusal last) {
+    if (retrying.compareAndSet(false, true)) {
+      time.schedule(
+          AGAIN_NANOS - (time.nanoTime() - last.nanoTime), () -> serialExecutor.post(this::retry));
+    }
+  }
+
+  private void retry() {
+    retrying.set(false);
+    Refusal last = refusal;
+    Offer offer = newest;
+    if (!closed && last != null && offer != null && last.view.facts() == offer.view.facts()) {
+      evaluateNewest();
+    }
+  }
+
   private void evaluateNewest() {
     Offer offer = newest;
     if (offer == null) {
@@ -91,6 +115,9 @@ final class ViewPublisher {
     }
     boolean taken = evaluate(offer.view).isEmpty();
     Refusal last = refusal;
+    if (!taken && last != null) {
+      retryLater(last);
+    }
     Watch watch = offer.watch;
     if (watch == null || offer.view.revision() == 0) {
       return;
