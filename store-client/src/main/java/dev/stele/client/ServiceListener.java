@@ -6,7 +6,11 @@ import java.util.Map;
 
 /**
  * Receives the endpoints of a service. Calls are made one at a time and in order, on the threads
- * that run watch listeners. An exception from the listener ends the watch.
+ * that run watch listeners.
+ *
+ * <p>If the listener throws or the store rejects the watch, the client restarts the watch with
+ * backoff, from 1 s to 1 min. A listener that overrides {@link #onEnd} takes that over: its watch
+ * ends.
  */
 @FunctionalInterface
 public interface ServiceListener {

@@ -586,7 +586,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               new Watches(
                   waiters, rpcClient.epochs(), scheduler, incarnations, null, Duration.ZERO));
       rpcClient.outages().onOutage(locks::reportOutage);
-      this.services = new DefaultServices(client.facts, watches);
+      this.services = new DefaultServices(client.facts, watches, callbackScheduler);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);
       this.controllers =
           new Controllers(

@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests reading and watching the endpoints of services. */
 final class ServicesTest {
@@ -119,6 +121,45 @@ final class ServicesTest {
     cluster.client("a:1").services().watch("web", heard);
     cluster.a.watches.last().refuses(problem("INVALID_FIELD"));
     assertThat(heard.ends).singleElement().isInstanceOf(InvalidRequestException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aListenerWithoutOnEndGetsTheEndpointsAgainAfterAFailure(boolean rejected) {
+    List<Long> calls = new ArrayList<>();
+    ServiceWatch watch =
+        cluster
+            .client("a:1")
+            .services()
+            .watch(
+                "web",
+                (endpoints, revision) -> {
+                  calls.add(revision);
+                  if (revision == 10) {
+                    throw new IllegalStateException("not yet");
+                  }
+                });
+    if (rejected) {
+      cluster.a.watches.last().refuses(problem("FORBIDDEN"));
+    } else {
+      cluster.a.watches.last().begins().page(10, true);
+    }
+    assertThat(watch.problems().toString()).contains("cannot deliver the endpoints");
+    cluster.time.advance(Duration.ofSeconds(1));
+    cluster.a.watches.last().begins().page(11, true);
+    assertThat(calls).endsWith(11L);
+    assertThat(watch.problems()).isEmpty();
+  }
+
+  @Test
+  void aWatchListsAnOutageUntilItIsOver() {
+    ServiceWatch watch = cluster.client("a:1").services().watch("web", heard);
+    cluster.a.watches.last().begins().page(10, true);
+    cluster.a.watches.last().breaks();
+    assertThat(watch.problems().toString()).contains("cannot reach the store");
+    cluster.time.advance(Duration.ofSeconds(1));
+    cluster.a.watches.last().begins();
+    assertThat(watch.problems()).isEmpty();
   }
 
   @Test

@@ -90,7 +90,8 @@ public final class PrefixCache<T> implements WatchListener {
     switch (status.state()) {
       case RECONNECTING -> status.cause().ifPresent(viewer::onTrouble);
       case CLOSED, FAILED -> viewer.onEnd(status.cause());
-      case CONNECTING, CATCHING_UP, LIVE, COMPACTED -> {
+      case LIVE -> viewer.onLive();
+      case CONNECTING, CATCHING_UP, COMPACTED -> {
         // The next call brings the state.
       }
     }
@@ -112,6 +113,9 @@ public final class PrefixCache<T> implements WatchListener {
 
     /** The store is temporarily unavailable. The watch reconnects automatically. */
     void onTrouble(Throwable cause);
+
+    /** The watch is up to date. */
+    default void onLive() {}
 
     /**
      * The watch has ended.

@@ -83,6 +83,11 @@ final class HealthyEndpoints implements ServiceWatch {
           }
 
           @Override
+          public void onLive() {
+            whileOpen(listener::onLive);
+          }
+
+          @Override
           public void onTrouble(Throwable cause) {
             whileOpen(() -> listener.onTrouble(cause));
           }
