@@ -54,11 +54,12 @@ public interface KeptMember extends AutoCloseable {
   /**
    * Adds a listener, which receives the current incarnation, if any, and each later one. Calls are
    * made one at a time and may block; a slow listener skips incarnations that have been replaced.
-   * An exception is logged.
+   * After an exception, the call is repeated with backoff until it succeeds or the incarnation
+   * ends.
    */
   void addListener(Consumer<? super Incarnation> listener);
 
-  /** The steps that are failing now: why the member is not registered, or a change not written. */
+  /** Why the member is not registered or a change not written, and listeners that fail or hang. */
   List<Problem> problems();
 
   /**

@@ -51,6 +51,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -128,11 +129,16 @@ final class KeptMemberTest {
   void aNewIncarnationHasTheLatestState() throws Exception {
     BlockingQueue<Incarnation> seen = new LinkedBlockingQueue<>();
     KeptMember member = admin.members().keepRegistered(service("state"));
+    AtomicBoolean failing = new AtomicBoolean(true);
     member.addListener(
         it -> {
+          if (failing.get()) {
+            throw new IllegalStateException("a listener's bug");
+          }
           seen.add(it);
-          throw new IllegalStateException("a listener's bug");
         });
+    eventually(() -> member.problems().toString().contains("a listener's bug"));
+    failing.set(false);
     Incarnation first = next(seen);
     // The second report exceeds the rate limit.
     member.report(Health.DEGRADED);

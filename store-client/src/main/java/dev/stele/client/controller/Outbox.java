@@ -5,6 +5,7 @@ import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -44,6 +45,11 @@ public interface Outbox extends AutoCloseable {
    *     may change before the write is sent
    */
   <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body, Expect expect);
+
+  /** Why the queued writes are not being sent; empty while the store accepts them. */
+  default List<Problem> problems() {
+    return List.of();
+  }
 
   /** Stops sending. Queued writes fail as unavailable. */
   @Override

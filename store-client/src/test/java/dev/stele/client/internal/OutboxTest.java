@@ -92,11 +92,13 @@ final class OutboxTest {
       passTime(Duration.ofSeconds(20));
       assertThat(first).isNotDone();
       assertThat(second).isCancelled();
+      assertThat(outbox.problems().toString()).contains("cannot send its writes");
       cluster.a.forgetScript();
       int back = cluster.a.calls();
       passTime(Duration.ofSeconds(10));
       assertThat(first).isCompleted();
       assertThat(third).isCompleted();
+      assertThat(outbox.problems()).isEmpty();
       assertThat(sentFrom(back)).containsExactly("x/a1@7", "x/b3@8");
     }
   }

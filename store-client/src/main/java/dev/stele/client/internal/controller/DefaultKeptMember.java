@@ -19,6 +19,7 @@ import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.background.RunningCalls;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.concurrent.Scheduler;
@@ -55,11 +56,13 @@ final class DefaultKeptMember extends Component implements KeptMember {
   private final AtomicReference<MemberSpec> wanted;
   private final Scheduler time;
   private final BackgroundSteps steps;
+  private final BackgroundSteps listenerSteps;
+  private final RunningCalls running;
   private final Lifecycle lifecycle = new Lifecycle();
   private final MemberTenure tenure;
   private final Campaign campaign;
   private final Queue<Waiter> waiters = new ConcurrentLinkedQueue<>();
-  private final List<Consumer<Incarnation>> listeners = new ArrayList<>();
+  private final List<Listening> listeners = new ArrayList<>();
   private volatile @Nullable MemberTerm term;
 
   private record Waiter(MemberSpec spec, CompletableFuture<Incarnation> future) {}
@@ -76,6 +79,8 @@ final class DefaultKeptMember extends Component implements KeptMember {
     this.wanted = new AtomicReference<>(spec);
     this.time = election.time();
     this.steps = new BackgroundSteps("member " + name, time);
+    this.listenerSteps = new BackgroundSteps(steps.owner(), time);
+    this.running = new RunningCalls(steps.owner(), time);
     this.tenure = new MemberTenure(client, restored, queue, wanted::get, steps, lifecycle::failed);
     Campaign.Seat seat =
         new Campaign.Seat(
@@ -145,20 +150,44 @@ final class DefaultKeptMember extends Component implements KeptMember {
   @Override
   public void addListener(Consumer<? super Incarnation> listener) {
     Objects.requireNonNull(listener, "listener");
-    SerialExecutor calls = new SerialExecutor(CALLBACKS, this::logIfThrown);
-    Consumer<Incarnation> post =
-        next ->
-            calls.postReplaceable(
-                () -> logIfThrown(ApplicationCode.run(() -> listener.accept(next))));
     synchronized (listeners) {
-      listeners.add(post);
-      current().ifPresent(post);
+      Listening added = new Listening(listener, "notify listener " + (listeners.size() + 1));
+      listeners.add(added);
+      current().ifPresent(added::post);
     }
   }
 
-  private void logIfThrown(@Nullable Throwable thrown) {
-    if (thrown != null) {
-      LOG.atError().setCause(thrown).log("a listener of " + steps.owner() + " threw " + thrown);
+  /** Calls a listener until it has accepted the current incarnation. */
+  private final class Listening {
+    private final Consumer<? super Incarnation> listener;
+    private final String step;
+    private final SerialExecutor calls;
+
+    Listening(Consumer<? super Incarnation> listener, String step) {
+      this.listener = listener;
+      this.step = step;
+      this.calls = new SerialExecutor(CALLBACKS, bug -> listenerSteps.failed(step, bug));
+    }
+
+    void post(Incarnation next) {
+      calls.postReplaceable(() -> call(next));
+    }
+
+    private void call(Incarnation next) {
+      Throwable thrown = ApplicationCode.run(() -> running.run(step, () -> listener.accept(next)));
+      if (thrown == null) {
+        listenerSteps.succeeded(step);
+        return;
+      }
+      int failures = listenerSteps.failed(step, thrown);
+      time.schedule(
+          steps.backoffNanos(failures, Campaign.FIRST_PAUSE_NANOS, Campaign.WORK_PAUSE_NANOS),
+          () -> {
+            // The lock keeps this from replacing the call for a later incarnation.
+            synchronized (listeners) {
+              current().filter(next::equals).ifPresent(this::post);
+            }
+          });
     }
   }
 
@@ -166,7 +195,15 @@ final class DefaultKeptMember extends Component implements KeptMember {
   public List<Problem> problems() {
     List<Problem> all = new ArrayList<>(steps.problems());
     all.addAll(campaign.problems());
-    liveTerm().ifPresent(live -> all.addAll(live.problems()));
+    Optional<MemberTerm> live = liveTerm();
+    live.ifPresent(it -> all.addAll(it.problems()));
+    if (!isClosed()) {
+      if (all.isEmpty() && live.isEmpty() && term != null) {
+        all.add(new Problem("stay registered", 1, "its lease is lost; it is registering again"));
+      }
+      all.addAll(listenerSteps.problems());
+      all.addAll(running.problems());
+    }
     return List.copyOf(all);
   }
 
@@ -210,7 +247,7 @@ final class DefaultKeptMember extends Component implements KeptMember {
       }
       synchronized (listeners) {
         term = next;
-        listeners.forEach(post -> post.accept(next.incarnation()));
+        listeners.forEach(listener -> listener.post(next.incarnation()));
       }
       next.sync();
       settleWaiters();

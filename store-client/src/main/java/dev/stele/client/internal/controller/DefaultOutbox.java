@@ -7,9 +7,11 @@ import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
 import dev.stele.client.controller.Outbox;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.codec.Bodies;
 import dev.stele.client.internal.codec.FactCopies;
@@ -30,12 +32,14 @@ import org.jspecify.annotations.Nullable;
  * outside the lock.
  */
 final class DefaultOutbox implements Outbox {
+  private static final String SEND = "send its writes";
+
   private final Facts facts;
+  private final BackgroundSteps steps;
   private final Scheduler time;
   private final Consumer<DefaultOutbox> onClose;
   private final Map<String, Waiting<?>> waiting = new LinkedHashMap<>();
   private long bytes;
-  private int refusals;
   private boolean busy;
   private boolean closed;
 
@@ -60,6 +64,7 @@ final class DefaultOutbox implements Outbox {
   DefaultOutbox(Facts facts, Scheduler time, Consumer<DefaultOutbox> onClose) {
     this.facts = facts;
     this.time = time;
+    this.steps = new BackgroundSteps("the outbox", time);
     this.onClose = onClose;
   }
 
@@ -144,19 +149,13 @@ final class DefaultOutbox implements Outbox {
 
   private <T> void ended(Waiting<T> write, @Nullable Fact<?> fact, @Nullable Throwable failure) {
     if (failure instanceof UnavailableException && isKept(write)) {
-      int failed;
-      synchronized (this) {
-        refusals++;
-        failed = refusals;
-      }
+      int failed = steps.failed(SEND, failure);
       long pause =
           Math.min(Campaign.CAMPAIGN_PAUSE_NANOS, KeyQueue.pauseNanos(failed, time.random()));
       time.schedule(pause, this::proceed);
       return;
     }
-    synchronized (this) {
-      refusals = 0;
-    }
+    steps.forget(SEND);
     if (fact != null) {
       write.written.complete(FactCopies.with(fact, write.key, write.body));
     } else {
@@ -193,6 +192,17 @@ final class DefaultOutbox implements Outbox {
       busy = false;
     }
     send();
+  }
+
+  @Override
+  public List<Problem> problems() {
+    synchronized (this) {
+      // The last write may have expired.
+      if (closed || (!busy && waiting.isEmpty())) {
+        return List.of();
+      }
+    }
+    return steps.problems();
   }
 
   @Override
