@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
  * so is a controller with failing keys: neither means that this process cannot work.
  *
  * @param up whether the client is connected, all controllers are ready, and no elector is pausing
- *     after a failure
+ *     or ending its term after a failure
  */
 record SteleHealth(boolean up, Map<String, Object> details) {
   static SteleHealth check(StoreClient client, SteleLifecycle lifecycle, Duration timeout) {
@@ -52,7 +52,9 @@ record SteleHealth(boolean up, Map<String, Object> details) {
     Map<String, Object> electors = new LinkedHashMap<>();
     for (Map.Entry<String, Elector> elector : lifecycle.electors().entrySet()) {
       ElectorStatus status = elector.getValue().status();
-      up &= status.state() != ElectorState.PAUSING || status.trouble().isEmpty();
+      boolean idle =
+          status.state() == ElectorState.PAUSING || status.state() == ElectorState.ENDING;
+      up &= !idle || status.trouble().isEmpty();
       electors.put(elector.getKey(), describe(status));
     }
     details.put("controllers", controllers);

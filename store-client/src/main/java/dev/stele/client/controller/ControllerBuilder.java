@@ -144,9 +144,10 @@ public interface ControllerBuilder<T> {
    *
    * <p>The count is stored in the lease {@code controllers/NAME}, which the processes renew
    * together, and which ends one TTL after the last has stopped. {@code workers} and {@code ttl}
-   * can change in a rolling deployment. But {@code controllers/NAME} keeps its first TTL until all
-   * processes have stopped, and a process that cannot renew it for that long ends its terms. A
-   * process with a longer {@code ttl} logs this.
+   * can change in a rolling deployment. Once all processes have the new {@code ttl}, they hand over
+   * all shards, replace that lease, and begin new terms. Until then they list a problem, and the
+   * shorter TTL limits the outage that a term survives. If a reconciliation blocks the change for
+   * 10 s, the other shards resume, and the change is retried with backoff.
    *
    * <p><b>Hand-over.</b> Shares differ by at most one shard; processes without a shard stand by,
    * and are ready. The old owner starts no more reconciliations in a moving shard, and releases it

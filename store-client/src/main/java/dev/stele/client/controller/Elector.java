@@ -38,7 +38,7 @@ public interface Elector extends AutoCloseable {
   enum ElectorState {
     /** Waiting for the lease. */
     CAMPAIGNING,
-    /** Holding the lease. */
+    /** Holding the lease: its deadline had not passed when the status was read. */
     LEADING,
     /**
      * The lease is lost or being released, and the term's work has not returned yet. This process

@@ -155,7 +155,8 @@ final class ControllerSimulation implements AutoCloseable {
 
     // Settings differ between processes, as during a rolling deployment.
     private final int slots = 1 + started % 3;
-    private final Duration ttl = Duration.ofSeconds(2 + started % 4);
+    // With some counts of shards, the TTL changes as in a rolling deployment.
+    private final Duration ttl = Duration.ofSeconds(2 + started / (shards % 2 == 0 ? 1 : 3) % 4);
 
     private final Map<String, Long> busy = new HashMap<>();
     private final Map<String, Long> lastWrites = new HashMap<>();
@@ -651,6 +652,11 @@ final class ControllerSimulation implements AutoCloseable {
   }
 
   private void checkPeace(long written) {
+    boolean oneTtl = processes.stream().map(process -> process.ttl).distinct().count() == 1;
+    long ttlMillis = processes.get(0).ttl.toMillis();
+    for (int i = 0; i < 11 && oneTtl && store.leases.ttlMillis(LEASE) != ttlMillis; i++) {
+      pass(TimeUnit.MINUTES.toNanos(1));
+    }
     pass(TimeUnit.MINUTES.toNanos(2));
     if (leaders().size() != Math.max(1, Math.min(shards, processes.size()))
         || store.leases.token(LEASE) == 0) {
@@ -669,7 +675,12 @@ final class ControllerSimulation implements AutoCloseable {
     }
     for (Instance process : processes) {
       ControllerStatus status = process.controller.status();
-      boolean fine = status.problems().stream().allMatch(left -> left.step().contains("link/"));
+      boolean fine =
+          status.problems().stream()
+              .allMatch(
+                  left ->
+                      left.step().contains("link/")
+                          || (!oneTtl && left.step().contains("the ttl")));
       if (!status.ready() || !fine || !process.workers.status().healthy()) {
         violated("K10: no recovery: " + status + ", " + process.workers.status());
       }

@@ -298,9 +298,14 @@ final class KitRecoveryTest {
     threads.hanging = 2;
     Controller controller = draft().workers(1).start(this::note);
     passSeconds(150);
-    assertThat(seen).containsExactly("c");
+    // Which shard starts first is random.
+    assertThat(seen).hasSize(1).allMatch(name -> shards > 1 || name.equals("c"));
     assertThat(inKeyOrder(controller.status().problems().stream().map(Problem::step)))
-        .containsExactly("finish reconciling the key a", "finish reconciling the key b");
+        .containsExactlyElementsOf(
+            Stream.of("a", "b", "c")
+                .filter(name -> !seen.contains(name))
+                .map(name -> "finish reconciling the key " + name)
+                .toList());
   }
 
   @Test

@@ -5,22 +5,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
+import dev.stele.client.controller.ControllerBuilder;
+import dev.stele.client.controller.ControllerMeters;
+import dev.stele.client.controller.Elector;
 import dev.stele.client.controller.Elector.ElectorState;
+import dev.stele.client.controller.ElectorMeters;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.ShardStatus;
 import dev.stele.client.internal.controller.Mutant;
 import dev.stele.client.internal.controller.SimulatedParts;
 import dev.stele.client.internal.controller.WorkThreads;
 import dev.stele.client.kind.Kinds;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two shards on a simulated clock. The keys a and b are in one shard, and d and e in the other. */
 final class ShardRecoveryTest {
@@ -34,6 +41,8 @@ final class ShardRecoveryTest {
     private final SimulatedProcess life =
         new SimulatedProcess(cluster.time, random, ShardRecoveryTest.this::passNanos);
     private final StoreClient client = cluster.client(life, "p" + processes.size());
+    private final SimulatedParts parts =
+        new SimulatedParts(client, life, this, life::leases, Mutant.NONE);
     private final List<String> seen = new ArrayList<>();
     private final Controller controller;
     private final List<Runnable> hung = new ArrayList<>();
@@ -45,19 +54,32 @@ final class ShardRecoveryTest {
     }
 
     Instance(int ttlSeconds) {
+      this(ttlSeconds, 2, "");
+    }
+
+    Instance(int ttlSeconds, int shards, String prefix) {
       processes.add(this);
-      controller =
-          new SimulatedParts(client, life, this, life::leases, Mutant.NONE)
-              .controller("c")
-              .of(Kinds.json("want"), "")
-              .ttl(Duration.ofSeconds(ttlSeconds))
-              .shards(2)
-              .start(
-                  pass -> {
-                    seen.add(pass.key().name());
-                    return Next.done();
-                  });
+      controller = control(ttlSeconds, shards, prefix);
       passSeconds(2);
+    }
+
+    Controller control(int ttlSeconds, int shards, String prefix) {
+      ControllerBuilder<String> draft =
+          parts.controller("c").of(Kinds.json("want"), prefix).ttl(Duration.ofSeconds(ttlSeconds));
+      return (shards == 0 ? draft : draft.shards(shards))
+          .start(
+              pass -> {
+                seen.add(pass.key().name());
+                return Next.done();
+              });
+    }
+
+    String problems() {
+      return controller.status().problems().toString();
+    }
+
+    void stop() {
+      CompletableFuture<?> unused = SimulatedParts.stop(controller);
     }
 
     @Override
@@ -163,6 +185,7 @@ final class ShardRecoveryTest {
       assertThat(first.seen).containsExactlyInAnyOrder("b", "e");
     }
     assertThat(second.seen).isEmpty();
+    assertThat(shrinks || second.problems().contains("cannot receive its shards")).isTrue();
     assertThat(first.shards().owned()).isEqualTo(before.owned());
     assertThat(first.controller.status().ready()).isTrue();
     assertThat(first.controller.status().problems())
@@ -200,11 +223,147 @@ final class ShardRecoveryTest {
     passSeconds(45);
     assertThat(stopped).isDone();
     assertThat(next.shards().owned()).hasSize(2);
+    assertThat(store.leases.ttlMillis("controllers/c")).isEqualTo(newSeconds * 1_000L);
     next.crash();
     passSeconds(newSeconds / 2);
     assertThat(store.leases.token("controllers/c/shards/0")).isPositive();
     passSeconds(newSeconds / 2 + 2);
     assertThat(store.leases.token("controllers/c/shards/0")).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"3, 30", "30, 3"})
+  void theSharedLeaseChangesItsTtlWhenTheLastOldProcessHasStopped(int oldSeconds, int newSeconds) {
+    Instance old = new Instance(oldSeconds);
+    List<Instance> next = List.of(new Instance(newSeconds), new Instance(newSeconds));
+    passSeconds(5);
+    assertThat(store.leases.ttlMillis("controllers/c")).isEqualTo(oldSeconds * 1_000L);
+    assertThat(next.get(0).problems()).contains("until all processes have the same ttl");
+    assertThat(next.get(0).controller.status().ready()).isTrue();
+
+    long shared = store.leases.token("controllers/c");
+    List<Boolean> idleAtRelease = new ArrayList<>();
+    store.leases.onRelease =
+        token -> {
+          if (token == shared) {
+            idleAtRelease.add(
+                next.stream().allMatch(it -> it.shards().owned().isEmpty())
+                    && store.leases.token("controllers/c/shards/0") > 0
+                    && store.leases.token("controllers/c/shards/1") > 0);
+          }
+        };
+    old.stop();
+    passSeconds(5);
+    assertThat(idleAtRelease).containsExactly(true);
+    assertThat(store.leases.ttlMillis("controllers/c")).isEqualTo(newSeconds * 1_000L);
+    for (Instance process : next) {
+      assertThat(process.shards().owned()).hasSize(1);
+      assertThat(process.controller.status().problems()).isEmpty();
+    }
+  }
+
+  @Test
+  void aHungKeyPostponesAChangeOfTheTtlAndTheOtherKeysContinue() {
+    Instance old = new Instance(3);
+    Instance next = new Instance(30);
+    next.hanging = 1;
+    write("a", "d");
+    passSeconds(1);
+    old.stop();
+    passSeconds(15);
+    next.seen.clear();
+    write("b", "e");
+    passSeconds(1);
+    assertThat(next.seen).contains("b", "e");
+    assertThat(store.leases.ttlMillis("controllers/c")).isEqualTo(3_000);
+    assertThat(next.problems()).contains("until no reconciliation runs");
+
+    next.hung.forEach(Runnable::run);
+    passSeconds(50);
+    assertThat(store.leases.ttlMillis("controllers/c")).isEqualTo(30_000);
+    assertThat(next.shards().owned()).hasSize(2);
+  }
+
+  @Test
+  void aChangeOfTheTtlDoesNotGiveTheLeaseToAProcessWithoutShards() {
+    Instance old = new Instance(3);
+    Instance next = new Instance(30);
+    Instance unsharded = new Instance(3, 0, "");
+    old.stop();
+    passSeconds(15);
+    assertThat(next.shards().owned()).hasSize(2);
+    assertThat(unsharded.controller.status().ready()).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2})
+  void aDeploymentThatChangesThePrefixIsReportedAndFinishes(int shards) {
+    Instance old = new Instance(3, shards, "a");
+    Instance same = new Instance(3, shards, "a");
+    assertThat(same.controller.status().problems()).isEmpty();
+    Instance next = new Instance(3, shards, "b");
+    assertThat(next.problems()).contains("it selects want/b", "that selects want/a");
+    assertThat(next.controller.status().election().trouble()).isPresent();
+    assertThat(next.controller.status().ready()).isTrue();
+
+    write("b");
+    List.of(same, old).forEach(Instance::stop);
+    passSeconds(3);
+    assertThat(next.seen).contains("b");
+    assertThat(next.controller.status().problems()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2})
+  void twoControllersOfOneClientWithOneNameBothReportTheirKeys(int shards) {
+    Instance first = new Instance(3, shards, "a");
+    Controller second = first.control(3, shards, "b");
+    assertThat(first.problems()).contains("this client", "that selects want/b");
+    assertThat(second.status().problems().toString()).contains("that selects want/a");
+    CompletableFuture<?> unused = SimulatedParts.stop(second);
+    passSeconds(2);
+    assertThat(first.controller.status().problems()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2})
+  void noStatusClaimsATermAfterItsDeadlineEvenIfNoTimerHasRun(int shards) {
+    Instance process = new Instance(3, shards, "");
+    process.hanging = 1;
+    Elector elector = process.parts.elector("e").ttl(Duration.ofSeconds(3)).start(term -> {});
+    SimpleMeterRegistry meters = new SimpleMeterRegistry();
+    new ControllerMeters("c", process.controller).bindTo(meters);
+    new ElectorMeters("e", elector).bindTo(meters);
+    List<String> gauges = List.of("controller.leading", "controller.ready", "elector.leading");
+    passSeconds(1);
+    assertThat(gauges).allMatch(name -> meters.get("stele." + name).gauge().value() == 1);
+
+    cluster.time.suspend(Duration.ofSeconds(3));
+    assertThat(gauges).allMatch(name -> meters.get("stele." + name).gauge().value() == 0);
+    assertThat(elector.status().state()).isEqualTo(ElectorState.ENDING);
+    assertThat(elector.status().trouble().orElseThrow()).contains("lost");
+    assertThat(process.controller.status().shards().map(ShardStatus::owned).orElse(Map.of()))
+        .isEmpty();
+  }
+
+  @Test
+  void aShardIsNotOwnedAfterTheDeadlineOfTheSharedLease() {
+    new Instance(3);
+    Instance longer = new Instance(30);
+    assertThat(longer.shards().owned()).hasSize(1);
+    cluster.time.suspend(Duration.ofSeconds(3));
+    assertThat(longer.shards().owned()).isEmpty();
+    assertThat(longer.controller.status().ready()).isFalse();
+  }
+
+  @Test
+  void aStandbyWhoseCallbacksDoNotRunIsNotReady() {
+    new Instance(3, 0, "");
+    Instance standby = new Instance(3, 0, "");
+    assertThat(standby.controller.status().ready()).isTrue();
+    cluster.time.suspend(Duration.ofSeconds(7));
+    assertThat(standby.controller.status().ready()).isFalse();
+    assertThat(standby.problems()).contains("callback executor is blocked");
   }
 
   private void write(String... names) {

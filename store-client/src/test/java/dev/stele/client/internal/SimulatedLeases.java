@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal;
 
+import com.google.protobuf.ByteString;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.proto.v1.AcquireLeaseRequest;
@@ -50,9 +51,11 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
     private final long token;
     private final long ttlMillis;
     private final String holder;
+    private final ByteString metadata;
     private long untilNanos;
 
-    Held(long token, long ttlMillis, String holder) {
+    Held(long token, long ttlMillis, String holder, ByteString metadata) {
+      this.metadata = metadata;
       this.holder = holder;
       this.token = token;
       this.ttlMillis = ttlMillis;
@@ -77,6 +80,11 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
   long token(String name) {
     Held now = held.get(name);
     return now == null ? 0 : now.token;
+  }
+
+  long ttlMillis(String name) {
+    Held now = held.get(name);
+    return now == null ? 0 : now.ttlMillis;
   }
 
   /** Who holds a lease; empty if it is free. */
@@ -153,12 +161,19 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
           if (held.containsKey(name)) {
             throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.LEASE_HELD);
           }
-          Held lease = new Held(nextToken(), request.getTtlMillis(), request.getHolder());
+          Held lease =
+              new Held(
+                  nextToken(), request.getTtlMillis(), request.getHolder(), request.getMetadata());
           held.put(name, lease);
           if (name.contains("/shards/") || name.contains("/members/")) {
             store.write(
                 "lease/" + name,
-                LeaseHolding.newBuilder().setHolder(lease.holder).build().toByteString());
+                LeaseHolding.newBuilder()
+                    .setHolder(lease.holder)
+                    .setTtlMillis(lease.ttlMillis)
+                    .setMetadata(lease.metadata)
+                    .build()
+                    .toByteString());
           }
           renew(name, lease);
           return AcquireLeaseResponse.newBuilder()
@@ -259,6 +274,12 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
           Lease.newBuilder()
               .setName(request.getName())
               .setHolder(lease.holder)
+              .setMetadata(lease.metadata)
+              .setWaiters(
+                  (int)
+                      waiters.stream()
+                          .filter(it -> it.request().getName().equals(request.getName()))
+                          .count())
               .setToken(lease.token)
               .setTtlMillis(lease.ttlMillis));
     }

@@ -20,6 +20,7 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -95,6 +96,7 @@ final class Campaign implements Component.Activity {
   private @Nullable LeaseHandle lease;
   private @Nullable CompletableFuture<LeaseHandle> acquisition;
   private long askedNanos;
+  private volatile long checkedNanos;
   private long ableNanos;
   private int failedTerms;
   private boolean blocked;
@@ -148,6 +150,7 @@ final class Campaign implements Component.Activity {
     this.options = seat.options().waitingUpTo(LeaseOptions.MAX_DURATION);
     this.graceNanos = Math.min(options.ttl().toNanos(), CacheHealth.MAX_AGE.toNanos());
     this.office = office;
+    this.checkedNanos = time.nanoTime();
   }
 
   /**
@@ -189,6 +192,7 @@ final class Campaign implements Component.Activity {
       return;
     }
     missedChecks.set(0);
+    checkedNanos = time.nanoTime();
     time.schedule(CHECK_NANOS, this::checkRegularly);
     if (threads.isExiting()) {
       // Shutdown hooks can take any time, and this work never continues.
@@ -291,7 +295,8 @@ final class Campaign implements Component.Activity {
   }
 
   private void acquired(@Nullable LeaseHandle held, @Nullable Throwable failure) {
-    boolean able = office.obstacle().isEmpty();
+    // This callback may run long after the grant.
+    boolean able = office.obstacle().isEmpty() && !isLost(held);
     boolean leads;
     boolean over;
     synchronized (this) {
@@ -387,7 +392,7 @@ final class Campaign implements Component.Activity {
   private void returned(LeaseHandle held, @Nullable Throwable thrown) {
     boolean lost = held.state() == LeaseState.LOST;
     Throwable cause = thrown == null || lost ? null : ApplicationCode.unwrap(thrown);
-    String why = lost ? "the lease was lost: " + held.status() : null;
+    String why = lost ? loss(held) : null;
     why = cause == null ? why : ApplicationCode.text(cause);
     int failures;
     boolean expected;
@@ -438,30 +443,56 @@ final class Campaign implements Component.Activity {
     }
   }
 
+  private static boolean isLost(@Nullable LeaseHandle held) {
+    return held != null && held.state() == LeaseState.LOST;
+  }
+
+  /** The callback that ends a term comes late in a process that was paused, or is blocked. */
+  private synchronized ElectorState state() {
+    return state == ElectorState.LEADING && isLost(lease) ? ElectorState.ENDING : state;
+  }
+
   ElectorStatus status() {
     Optional<String> current =
         office.obstacle().or(() -> problems().stream().findFirst().map(Problem::toString));
     synchronized (this) {
       LeaseHandle held = lease;
+      ElectorState now = state();
       return new ElectorStatus(
-          state,
+          now,
           held == null ? OptionalLong.empty() : OptionalLong.of(held.token()),
-          (state == ElectorState.CLOSED ? Optional.<String>empty() : current)
+          (now == ElectorState.CLOSED ? Optional.<String>empty() : current)
+              .or(() -> lease().filter(Campaign::isLost).map(Campaign::loss))
               .or(() -> Optional.ofNullable(trouble)));
     }
   }
 
+  private static String loss(LeaseHandle held) {
+    return "the lease was lost: " + held.status();
+  }
+
   List<Problem> problems() {
-    return steps.problems();
+    List<Problem> problems = new ArrayList<>(steps.problems());
+    if (isStalled()) {
+      String why = "the client's callback executor is blocked, or the process was paused";
+      problems.add(new Problem("run its callbacks", 1, why));
+    }
+    return problems;
+  }
+
+  private boolean isStalled() {
+    return time.nanoTime() - checkedNanos > graceNanos + SPARE_CHECKS * CHECK_NANOS
+        && !stopped.isDone();
   }
 
   /** Whether this process leads, or waits for the lease and could lead at once. */
   boolean isReady() {
-    if (office.obstacle().isPresent() || steps.isFailing(ACQUIRE)) {
+    if (office.obstacle().isPresent() || steps.isFailing(ACQUIRE) || isStalled()) {
       return false;
     }
     synchronized (this) {
-      return !closing && (state == ElectorState.LEADING || state == ElectorState.CAMPAIGNING);
+      ElectorState now = state();
+      return !closing && (now == ElectorState.LEADING || now == ElectorState.CAMPAIGNING);
     }
   }
 

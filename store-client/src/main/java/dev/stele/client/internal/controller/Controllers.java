@@ -62,6 +62,7 @@ public final class Controllers implements AutoCloseable {
   private final ObservationRegistry observations;
   private final Parts parts;
   private final SharedLeases sharedLeases = new SharedLeases();
+  private final KeyConflicts.Local selections = new KeyConflicts.Local();
   private final RegistrationQueue registrations = new RegistrationQueue();
   private final ReportName.Users reportNames = new ReportName.Users();
   private final Set<DefaultOutbox> outboxes = ConcurrentHashMap.newKeySet();
@@ -150,7 +151,14 @@ public final class Controllers implements AutoCloseable {
 
   private Election election(Duration ttl, WorkThreads threads) {
     return new Election(
-        parts.leases(client), sharedLeases, ttl, time, watchdog, threads, parts::office);
+        parts.leases(client),
+        sharedLeases,
+        selections,
+        ttl,
+        time,
+        watchdog,
+        threads,
+        parts::office);
   }
 
   private WorkThreads threads(String name, @Nullable Executor executor) {

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
+import com.google.protobuf.ByteString;
 import dev.stele.client.Facts;
+import dev.stele.client.LeaseInfo;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.Leases;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Effect.Seen;
@@ -241,6 +244,7 @@ final class DefaultController<T> extends Component implements Controller {
     private final CacheHealth cache;
     private final Campaign campaign;
     private final ShardCount count;
+    private final KeyConflicts keys;
     private volatile boolean countChecked;
 
     Elected(DefaultController<?> controller, Election election) {
@@ -249,17 +253,20 @@ final class DefaultController<T> extends Component implements Controller {
       this.leases = election.leases();
       this.cache = new CacheHealth(context.informer(), CacheHealth.MAX_AGE);
       this.count = new ShardCount(context, election);
+      this.keys = new KeyConflicts(context, election.controllers());
+      LeaseOptions options = LeaseOptions.ttl(election.ttl()).metadata(keys.metadata());
       this.campaign =
-          election.campaign(
-              context.owner(),
-              context.spec().lease(),
+          new Campaign(
+              election,
               context.facts(),
+              new Campaign.Seat(context.owner(), context.spec().lease(), options),
               election.offices().apply(this));
     }
 
     @Override
     @SuppressWarnings("FutureReturnValueIgnored") // the campaign also checks regularly
     public void begin() {
+      keys.begin();
       campaign.begin();
       controller.context.informer().atLeast(0).thenRun(campaign::check);
       controller.context.time().schedule(FIRST_COUNT_NANOS, this::checkCount);
@@ -271,17 +278,31 @@ final class DefaultController<T> extends Component implements Controller {
       if (controller.isClosed()) {
         return;
       }
-      CompletableFuture<?> read = leads() ? ClientFuture.completed(true) : count.read();
+      CompletableFuture<?> read =
+          leads() ? ClientFuture.completed(true) : count.read().thenAccept(this::compareKeys);
       read.whenComplete(
           (info, failure) -> {
             countChecked = true;
             // Holding a lease does not need the permission to read it.
             if (failure != null && ApplicationCode.unwrap(failure) instanceof ForbiddenException) {
-              count.forget();
+              forgetLeader();
             } else {
               controller.context.time().schedule(Campaign.CAMPAIGN_PAUSE_NANOS, this::checkCount);
             }
           });
+    }
+
+    private void compareKeys(Optional<LeaseInfo> lease) {
+      keys.compare(
+          lease
+              .filter(held -> !leads())
+              .map(held -> Map.of(held.holder(), ByteString.copyFrom(held.metadata())))
+              .orElse(Map.of()));
+    }
+
+    private void forgetLeader() {
+      count.forget();
+      keys.compare(Map.of());
     }
 
     private boolean leads() {
@@ -290,7 +311,7 @@ final class DefaultController<T> extends Component implements Controller {
 
     @Override
     public CompletableFuture<?> begin(Term next) {
-      count.forget();
+      forgetLeader();
       return controller.begin(0, new Mandate.OfLease(next, leases, cache, Optional.empty()));
     }
 
@@ -309,7 +330,16 @@ final class DefaultController<T> extends Component implements Controller {
     @Override
     public ElectorStatus status() {
       ElectorStatus status = campaign.status();
-      return new ElectorStatus(status.state(), status.token(), refusal().or(status::trouble));
+      Optional<String> trouble =
+          refusal()
+              .or(status::trouble)
+              .or(() -> keys.problems().stream().findFirst().map(Problem::toString))
+              .or(
+                  () ->
+                      countChecked || status.state() != ElectorState.CAMPAIGNING
+                          ? Optional.empty()
+                          : Optional.of("it has not read its lease yet"));
+      return new ElectorStatus(status.state(), status.token(), trouble);
     }
 
     /** A refused process stays in the queue, so that it takes over once the shards are gone. */
@@ -331,11 +361,13 @@ final class DefaultController<T> extends Component implements Controller {
     public List<Problem> problems() {
       List<Problem> problems = new ArrayList<>(campaign.problems());
       refusal().ifPresent(refused -> problems.addAll(count.problems()));
+      problems.addAll(keys.problems());
       return problems;
     }
 
     @Override
     public CompletableFuture<?> stop() {
+      keys.end();
       return campaign.stop();
     }
 

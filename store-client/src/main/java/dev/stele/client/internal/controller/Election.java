@@ -18,6 +18,7 @@ import java.util.function.UnaryOperator;
 record Election(
     Leases leases,
     SharedLeases shared,
+    KeyConflicts.Local controllers,
     Duration ttl,
     Scheduler time,
     Scheduler watchdog,

@@ -11,7 +11,6 @@ import dev.stele.client.error.LeaseHeldException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.log.Log;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -21,12 +20,10 @@ import java.util.concurrent.CompletableFuture;
  * Keeps processes with different shard counts apart. The count is stored as the holder of the lease
  * that an unsharded controller campaigns for, so unsharded processes of any release are excluded
  * too. All sharded processes renew that lease together, and guard their writes with it. None of
- * them releases it, because another may just have joined. Thread-safe.
+ * them releases it, because another may just have joined; but see {@link TtlChange}. Thread-safe.
  */
 final class ShardCount {
   private static final String SHARDS = " shards";
-
-  private static final Log LOG = Log.of(ShardCount.class);
 
   private final Leases leases;
   private final SharedLeases shared;
@@ -75,18 +72,8 @@ final class ShardCount {
    * Starts to renew the lease, which is created if it is free. Empty if this process is refused.
    */
   CompletableFuture<Optional<LeaseHandle>> join(Duration ttl) {
-    return read().thenCompose(info -> info.isEmpty() ? create(ttl) : joinExisting(info.get(), ttl));
-  }
-
-  /** Replacing the lease would end the terms of all shards, so it keeps its TTL. */
-  private CompletableFuture<Optional<LeaseHandle>> joinExisting(LeaseInfo held, Duration ttl) {
-    if (!steps.isFailing(step) && held.ttl().toMillis() < ttl.toMillis()) {
-      LOG.atWarn()
-          .log(
-              "%s has a ttl of %s, but its shared lease %s keeps %s until all processes have stopped"
-                  .formatted(steps.owner(), ttl, lease, held.ttl()));
-    }
-    return adoptUnlessRefused(held.lease());
+    return read()
+        .thenCompose(info -> info.isEmpty() ? create(ttl) : adoptUnlessRefused(info.get().lease()));
   }
 
   private CompletableFuture<Optional<LeaseHandle>> create(Duration ttl) {

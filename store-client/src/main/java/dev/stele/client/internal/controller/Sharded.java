@@ -46,6 +46,7 @@ final class Sharded implements DefaultController.Runs {
   private static final int WITHDRAWN_TICKS = 60;
 
   private static final String JOIN = "join the other processes";
+  private static final String RECEIVE = "receive its shards";
 
   private final DefaultController<?> controller;
   private final ControllerContext<?> context;
@@ -54,7 +55,10 @@ final class Sharded implements DefaultController.Runs {
   private final CacheHealth cache;
   private final CacheHealth leaseCache;
   private final ShardCount count;
+  private final KeyConflicts keys;
+  private final TtlChange ttlChange;
   private final BackgroundSteps steps;
+  private final BackgroundSteps handOvers;
   private final Campaign member;
   private final Map<Integer, Shard> shards = new ConcurrentSkipListMap<>();
   private volatile ShardRoster roster = ShardRoster.EMPTY;
@@ -65,6 +69,7 @@ final class Sharded implements DefaultController.Runs {
   private Set<Integer> wanted = Set.of();
   private boolean joining;
   private int stuckTicks;
+  private int awaitingTicks;
   private int withdrawnTicks;
 
   /**
@@ -82,22 +87,27 @@ final class Sharded implements DefaultController.Runs {
     this.leaseCache = new CacheHealth(leases, CacheHealth.MAX_AGE);
     this.count = new ShardCount(context, election);
     this.steps = new BackgroundSteps(context.owner(), context.time());
+    this.handOvers = new BackgroundSteps(context.owner(), context.time());
+    this.keys = new KeyConflicts(context, election.controllers());
+    this.ttlChange = new TtlChange(context, election, id);
     Campaign.Seat seat = seat(context.owner(), ShardRoster.memberLease(context.spec().lease(), id));
     this.member = new Campaign(election, context.facts(), seat, new Membership());
   }
 
   private Campaign.Seat seat(String owner, String lease) {
-    LeaseOptions options = LeaseOptions.ttl(election.ttl()).holder(id);
+    LeaseOptions options = LeaseOptions.ttl(election.ttl()).holder(id).metadata(keys.metadata());
     return new Campaign.Seat(owner, lease, options);
   }
 
   @Override
   @SuppressWarnings("FutureReturnValueIgnored") // each tick also joins
   public void begin() {
+    keys.begin();
     Informer leases = leaseCache.informer();
     leases.listen(
         changes -> {
           roster = ShardRoster.of(leases.view(), context.spec().lease(), context.spec().shards());
+          keys.compare(roster.metadata());
           join();
           rebalance();
         });
@@ -123,7 +133,21 @@ final class Sharded implements DefaultController.Runs {
     if (withdraws()) {
       member.interrupt();
     }
+    ttlChange.tick(group);
     rebalance();
+    reportAwaited();
+  }
+
+  /** Lists a shard that another process has not handed over for a while. */
+  private synchronized void reportAwaited() {
+    Map<Integer, String> awaited = new TreeMap<>(roster.holders());
+    awaited.entrySet().removeIf(it -> !wanted.contains(it.getKey()) || it.getValue().equals(id));
+    awaitingTicks = awaited.isEmpty() ? 0 : Math.min(STUCK_TICKS, awaitingTicks + 1);
+    if (awaitingTicks < STUCK_TICKS) {
+      handOvers.succeeded(RECEIVE);
+    } else {
+      handOvers.failed(RECEIVE, "other processes still hold the shards " + awaited);
+    }
   }
 
   /** Why this process cannot work on any shard. */
@@ -180,7 +204,12 @@ final class Sharded implements DefaultController.Runs {
     }
     all.forEach(Shard::stop);
     all.forEach(shard -> shard.campaign.interrupt());
-    member.interrupt();
+    if (all.isEmpty() && ttlChange.isAttempting()) {
+      // Staying a member keeps the assignment.
+      join();
+    } else {
+      member.interrupt();
+    }
   }
 
   /** Whether this process has just been unable to take one of its shards for too long. */
@@ -211,7 +240,12 @@ final class Sharded implements DefaultController.Runs {
     synchronized (this) {
       LeaseHandle joined = group;
       ShardRoster now = roster;
-      wanted = closing || joined == null ? Set.of() : share(now);
+      boolean idle = closing || joined == null;
+      if (joined != null && !idle && ttlChange.pausesShards(joined, now)) {
+        idle = true;
+        actions.add(() -> ttlChange.replaceIfIdle(joined, now));
+      }
+      wanted = idle ? Set.of() : share(now);
       for (Shard shard : shards.values()) {
         Runnable release = wanted.contains(shard.number) ? null : shard::stop;
         actions.add(() -> controller.handOver(shard.number, release));
@@ -239,6 +273,12 @@ final class Sharded implements DefaultController.Runs {
       owners.keySet().stream().filter(shard -> id.equals(owners.get(shard))).forEach(share::add);
     }
     return share;
+  }
+
+  private static Optional<String> loss(LeaseHandle lease) {
+    return lease.state() == LeaseState.LOST
+        ? Optional.of("the lease " + lease.name() + " is lost")
+        : Optional.empty();
   }
 
   /** Holds the member lease while this process can work. */
@@ -271,7 +311,12 @@ final class Sharded implements DefaultController.Runs {
           .or(count::refusal)
           .or(() -> Optional.ofNullable(withdrawal).map(why -> "it takes no shards: " + why))
           .or(() -> steps.problems().stream().findFirst().map(Problem::toString))
-          .or(() -> group == null ? Optional.of("it has not joined yet") : Optional.empty());
+          .or(this::absence);
+    }
+
+    private Optional<String> absence() {
+      LeaseHandle joined = group;
+      return joined == null ? Optional.of("it has not joined yet") : loss(joined);
     }
   }
 
@@ -308,9 +353,7 @@ final class Sharded implements DefaultController.Runs {
 
     @Override
     public Optional<String> obstacle() {
-      return joined.state() == LeaseState.LOST
-          ? Optional.of("the lease " + joined.name() + " is lost")
-          : Sharded.this.obstacle().or(() -> controller.termObstacle(number));
+      return loss(joined).or(Sharded.this::obstacle).or(() -> controller.termObstacle(number));
     }
 
     @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
@@ -327,6 +370,14 @@ final class Sharded implements DefaultController.Runs {
               });
     }
 
+    /** A term also ends with the lease of the count. */
+    ElectorStatus status() {
+      ElectorStatus own = campaign.status();
+      return own.state() == ElectorState.LEADING && joined.state() == LeaseState.LOST
+          ? new ElectorStatus(ElectorState.ENDING, own.token(), own.trouble())
+          : own;
+    }
+
     Stream<Problem> problems() {
       return campaign.problems().stream()
           .map(it -> new Problem(it.step() + " for shard " + number, it.failures(), it.cause()));
@@ -337,7 +388,7 @@ final class Sharded implements DefaultController.Runs {
   public ElectorStatus status() {
     ElectorStatus own = member.status();
     List<ElectorState> states =
-        shards.values().stream().map(shard -> shard.campaign.status().state()).toList();
+        shards.values().stream().map(shard -> shard.status().state()).toList();
     ElectorState state =
         Stream.of(ElectorState.LEADING, ElectorState.ENDING)
             .filter(states::contains)
@@ -353,7 +404,7 @@ final class Sharded implements DefaultController.Runs {
   public Optional<ShardStatus> shards() {
     Map<Integer, Long> tokens = new TreeMap<>();
     for (Shard shard : shards.values()) {
-      ElectorStatus status = shard.campaign.status();
+      ElectorStatus status = shard.status();
       if (status.state() == ElectorState.LEADING) {
         status.token().ifPresent(token -> tokens.put(shard.number, token));
       }
@@ -380,6 +431,9 @@ final class Sharded implements DefaultController.Runs {
     if (!closing) {
       problems.addAll(count.problems());
       problems.addAll(steps.problems());
+      problems.addAll(keys.problems());
+      problems.addAll(ttlChange.problems());
+      problems.addAll(handOvers.problems());
       leaseCache
           .problem()
           .ifPresent(it -> problems.add(new Problem("follow its leases", 1, it.cause())));
@@ -401,6 +455,7 @@ final class Sharded implements DefaultController.Runs {
     synchronized (this) {
       closing = true;
     }
+    keys.end();
     leaseCache.informer().close();
     return CompletableFuture.allOf(
             campaigns().stream().map(Campaign::stop).toArray(CompletableFuture<?>[]::new))
