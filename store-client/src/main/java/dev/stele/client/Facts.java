@@ -149,17 +149,34 @@ public interface Facts {
   }
 
   /**
+   * Declares a kind whose schema is {@linkplain KindPolicy#of its Java type}, so that the server
+   * rejects a body with a missing, misspelled or mistyped field. Every process can call this at
+   * startup, also with another version of the type: see {@link #declare(FactKind, KindPolicy)}.
+   *
+   * @return the policy in effect
+   * @throws IllegalArgumentException unless {@code Kinds.json(name, type)} made the kind
+   */
+  default CompletableFuture<KindPolicy> declare(FactKind<?> kind) {
+    return declare(kind, KindPolicy.of(kind));
+  }
+
+  /**
    * Creates a kind with its limits and schema, unless it exists. Every process can call this at
    * startup.
    *
-   * <p>An existing policy is never changed, so that an older process cannot undo an upgrade or an
-   * operator's change. A difference is logged, and a different body type fails the future with an
-   * {@link IllegalStateException}. To change a policy, write the fact {@link Keys#kind}.
+   * <p>If both the stored and the declared schema come from {@link KindPolicy#of}, the stored one
+   * is widened to accept both types: it requires only the fields that all declared versions
+   * require. A field whose JSON type has changed fails the future with an {@link
+   * IllegalStateException}.
+   *
+   * <p>Nothing else in an existing policy is changed, so an older process cannot undo an upgrade or
+   * an operator's change. A difference is logged, and a different body type fails the future with
+   * an {@link IllegalStateException}. To change a policy, write the fact {@link Keys#kind}.
    *
    * @return the policy in effect
    */
   default CompletableFuture<KindPolicy> declare(FactKind<?> kind, KindPolicy policy) {
-    return KindDeclaration.start(this, kind.name(), Objects.requireNonNull(policy, "policy"));
+    return KindDeclaration.start(this, kind, Objects.requireNonNull(policy, "policy"));
   }
 
   /** Deletes a fact. Also succeeds if it does not exist. */

@@ -2,57 +2,121 @@
 package dev.stele.client;
 
 import dev.stele.client.error.AlreadyExistsException;
+import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.codec.DerivedSchema;
+import dev.stele.client.internal.codec.DerivedSchema.Widened;
 import dev.stele.client.internal.log.Log;
+import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.KindPolicy.LeaseLoss;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 
-/** Creates a kind unless it exists; see {@link Facts#declare}. */
+/** Creates a kind, or widens its derived schema; see {@link Facts#declare}. */
 final class KindDeclaration {
   private static final Log LOG = Log.of(KindDeclaration.class);
 
   private KindDeclaration() {}
 
   /** Reads first, so that a program that may not write policies can declare an existing kind. */
-  static CompletableFuture<KindPolicy> start(Facts facts, String kind, KindPolicy declared) {
+  static CompletableFuture<KindPolicy> start(Facts facts, FactKind<?> kind, KindPolicy declared) {
     return facts
-        .get(Keys.kind(kind))
+        .get(Keys.kind(kind.name()))
         .thenCompose(
             read ->
                 read.fact()
-                    .map(fact -> ClientFuture.completed(checked(kind, declared, fact.body())))
+                    .map(stored -> widen(facts, kind, declared, stored))
                     .orElseGet(() -> create(facts, kind, declared)));
   }
 
   private static CompletableFuture<KindPolicy> create(
-      Facts facts, String kind, KindPolicy declared) {
+      Facts facts, FactKind<?> kind, KindPolicy declared) {
     return facts
-        .put(Keys.kind(kind), declared, Expect.absent())
-        .thenApply(created -> explicit(kind, declared))
+        .put(Keys.kind(kind.name()), declared, Expect.absent())
+        .thenApply(created -> explicit(kind.name(), declared))
         .exceptionallyCompose(
-            failure ->
-                ApplicationCode.unwrap(failure) instanceof AlreadyExistsException
-                    ? start(facts, kind, declared)
-                    : ClientFuture.failed(withAdvice(kind, declared, failure)));
+            failure -> {
+              Throwable cause = ApplicationCode.unwrap(failure);
+              if (cause instanceof ForbiddenException refusal) {
+                throw withAdvice(refusal, "the kind does not exist", kind, declared);
+              }
+              return cause instanceof AlreadyExistsException
+                  ? start(facts, kind, declared)
+                  : ClientFuture.failed(failure);
+            });
   }
 
-  private static Throwable withAdvice(String kind, KindPolicy declared, Throwable failure) {
-    if (!(ApplicationCode.unwrap(failure) instanceof ForbiddenException refusal)) {
-      return failure;
+  private static CompletableFuture<KindPolicy> widen(
+      Facts facts, FactKind<?> kind, KindPolicy declared, Fact<KindPolicy> fact) {
+    KindPolicy stored = fact.body();
+    Widened widened =
+        DerivedSchema.of(kind)
+            .flatMap(derived -> derived.widen(stored.jsonSchema(), declared.jsonSchema()))
+            .orElse(null);
+    if (widened == null) {
+      return ClientFuture.completed(checked(kind.name(), declared, stored));
     }
-    String type = declared.bodyType().name().toLowerCase(Locale.ROOT);
+    KindPolicy current = checked(kind.name(), declared.withJsonSchema(stored.jsonSchema()), stored);
+    KindPolicy wider = current.withJsonSchema(widened.schema());
+    if (wider.equals(current)) {
+      return ClientFuture.completed(current);
+    }
+    return facts
+        .put(fact.key(), wider, Expect.unchanged(fact))
+        .thenApply(
+            written -> {
+              if (!widened.relaxed().isEmpty()) {
+                LOG.atWarn()
+                    .log(
+                        "relaxed the schema of the kind "
+                            + kind
+                            + " at "
+                            + widened.relaxed()
+                            + ", to accept this program's version of the type");
+              }
+              return wider;
+            })
+        .exceptionallyCompose(
+            failure -> {
+              Throwable cause = ApplicationCode.unwrap(failure);
+              if (cause instanceof ForbiddenException refusal) {
+                continueIfWritable(refusal, kind, wider, widened.relaxed());
+                return ClientFuture.completed(current);
+              }
+              return cause instanceof CompareFailedException
+                  ? start(facts, kind, declared)
+                  : ClientFuture.failed(failure);
+            });
+  }
+
+  /** A schema accepts fields that it does not know, so adding one needs no permission. */
+  private static void continueIfWritable(
+      ForbiddenException refusal, FactKind<?> kind, KindPolicy wider, List<String> relaxed) {
+    if (!relaxed.isEmpty()) {
+      throw withAdvice(
+          refusal, "the schema rejects this program's type at " + relaxed, kind, wider);
+    }
+    String problem = "the schema of the kind " + kind + " does not check this program's new fields";
+    LOG.atWarn().log(withAdvice(refusal, problem, kind, wider).getMessage());
+  }
+
+  private static ForbiddenException withAdvice(
+      ForbiddenException refusal, String problem, FactKind<?> kind, KindPolicy wanted) {
+    String schema = wanted.jsonSchema();
     return new ForbiddenException(
         refusal.reason(),
         refusal.getMessage()
-            + "; the kind does not exist, so ask an admin to run `stele kind set "
+            + "; "
+            + problem
+            + ", so ask an admin to run `stele kind set "
             + kind
             + " --type "
-            + type
-            + "`",
+            + wanted.bodyType().name().toLowerCase(Locale.ROOT)
+            + (schema.isEmpty() ? "`" : " --schema FILE` with the schema " + schema),
         refusal.field().orElse(null),
         refusal);
   }
@@ -76,7 +140,8 @@ final class KindDeclaration {
                   + " keeps its policy, which differs from the one that this program declares;"
                   + " change it with `stele kind set "
                   + kind
-                  + "`");
+                  + "`, or put the declared policy at kind/"
+                  + kind);
     }
     return explicit(kind, stored);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.kind;
 
+import dev.stele.client.internal.codec.DerivedSchema;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -41,6 +42,35 @@ public record KindPolicy(
   /** Bodies are JSON texts, with the default limits. */
   public static KindPolicy json() {
     return standard(BodyType.JSON);
+  }
+
+  /**
+   * Bodies are JSON with the fields of the kind's Java type, with the default limits.
+   *
+   * <p>The schema requires each field, under the name that Jackson writes. A field may be missing
+   * or null only if it is an {@code Optional}, has a {@code @Nullable} that is retained at run
+   * time, such as JSpecify's, or may be omitted by {@code @JsonInclude}. Unknown fields are
+   * accepted.
+   *
+   * <p>It checks booleans, integers, finite numbers, strings, enum constants, lists, maps, and
+   * nested records and beans. It accepts any value for other types, for a type inside itself, and
+   * where an annotation such as {@code @JsonTypeInfo}, {@code @JsonFormat} or
+   * {@code @JsonSerialize} chooses the form.
+   *
+   * @throws IllegalArgumentException unless {@link Kinds#json(String, Class)} made the kind
+   */
+  public static KindPolicy of(FactKind<?> kind) {
+    DerivedSchema schema =
+        DerivedSchema.of(Objects.requireNonNull(kind, "kind"))
+            .orElseThrow(
+                () ->
+                    new IllegalArgumentException(
+                        "the kind "
+                            + kind
+                            + " has no Java type to derive a schema from; create it with"
+                            + " Kinds.json(name, type), or declare it with KindPolicy.json() or"
+                            + " KindPolicy.bytes()"));
+    return json().withJsonSchema(schema.text());
   }
 
   /** Bodies are any bytes, with the default limits. */

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.stele.client.Calls;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Declaring a kind creates it, and never changes it. */
+/** Declaring a kind creates it, and changes only a derived schema. */
 final class KindDeclarationTest {
   private static final FactKind<String> MACHINE = Kinds.json("machine");
   private static final KindPolicy SMALL =
@@ -46,6 +47,60 @@ final class KindDeclarationTest {
     assertThat(created.getIfAbsent()).isTrue();
     assertThat(created.getBody())
         .isEqualTo(FakeWatches.fact(5, Keys.kind("machine"), SMALL).getBody());
+  }
+
+  record First(int cpus) {}
+
+  record Second(int cpus, String zone) {}
+
+  private static FactKind<?> version(Class<?> type) {
+    return Kinds.json("machine", type);
+  }
+
+  /** Returns the policy, which the cluster has after this. */
+  private KindPolicy storedBy(Class<?> type) throws Exception {
+    KindPolicy policy = Calls.await(facts.declare(version(type)));
+    cluster.a.state = key -> Optional.of(FakeWatches.fact(5, Keys.kind("machine"), policy));
+    return policy;
+  }
+
+  private void theNextWriteFails(KindPolicy stored, Status.Code code, Reason reason) {
+    cluster.a.answers(
+        GetResponse.newBuilder()
+            .setHeader(cluster.a.header)
+            .setFact(FakeWatches.fact(4, Keys.kind("machine"), stored))
+            .build());
+    cluster.a.fails(Errors.of(code, reason));
+  }
+
+  @Test
+  void addingAFieldNeedsNoPermission() throws Exception {
+    KindPolicy stored = storedBy(First.class);
+    theNextWriteFails(stored, Status.Code.PERMISSION_DENIED, Reason.FORBIDDEN);
+    assertThat(Calls.await(facts.declare(version(Second.class)))).isEqualTo(stored);
+  }
+
+  @Test
+  void aProgramWhoseWritesWouldBeRejectedFailsWithoutPermission() throws Exception {
+    theNextWriteFails(storedBy(Second.class), Status.Code.PERMISSION_DENIED, Reason.FORBIDDEN);
+    assertThatThrownBy(() -> Calls.await(facts.declare(version(First.class))))
+        .isInstanceOf(ForbiddenException.class)
+        .hasMessageContainingAll("[/zone]", "stele kind set machine", "\"required\":[\"cpus\"]");
+  }
+
+  @Test
+  void aConcurrentChangeOfThePolicyIsReadAgain() throws Exception {
+    theNextWriteFails(storedBy(First.class), Status.Code.ABORTED, Reason.COMPARE_FAILED);
+    assertThat(Calls.await(facts.declare(version(Second.class))).jsonSchema()).contains("zone");
+    assertThat(cluster.a.received(3, PutRequest.class).getIfRevision()).isEqualTo(4);
+    assertThat(cluster.a.received(5, PutRequest.class).getIfRevision()).isEqualTo(5);
+  }
+
+  @Test
+  void aKindWithoutATypeHasNoSchema() {
+    assertThatThrownBy(() -> facts.declare(MACHINE))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("Kinds.json(name, type)");
   }
 
   @Test

@@ -71,6 +71,8 @@ public final class Application implements Consumer<String> {
           Kinds.json("machine", Machine.class),
           KindPolicy.json().withJsonSchema("{ \"required\": [\"zone\"] }\n"),
           new Machine("eu", 8));
+      FactKind<Machine> typed = Kinds.json("typed", Machine.class);
+      store(store, typed, KindPolicy.of(typed), new Machine("eu", 8));
       store(
           store,
           Kinds.protobuf("message", StringValue.getDefaultInstance()),

@@ -99,7 +99,8 @@ final class ModulePathIT {
             opens app to com.fasterxml.jackson.databind;
             """,
             """
-            store(store, Kinds.json("machine", Machine.class), KindPolicy.json(), new Machine("eu", 8));
+            var machine = Kinds.json("machine", Machine.class);
+            store(store, machine, KindPolicy.of(machine), new Machine("eu", 8));
             var text = com.google.protobuf.StringValue.of("text");
             store(store, Kinds.protobuf("message", text.getDefaultInstanceForType()), KindPolicy.bytes(), text);
             GrpcTargets.register();

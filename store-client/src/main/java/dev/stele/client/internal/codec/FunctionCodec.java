@@ -52,4 +52,14 @@ public sealed class FunctionCodec<T> implements BodyCodec<T> {
       super(kind, encoder, decoder);
     }
   }
+
+  /** For a Java type that Jackson encodes. */
+  static final class Json<T> extends FunctionCodec<T> implements Bodies.Copying {
+    final DerivedSchema schema;
+
+    Json(String kind, DerivedSchema schema, Encoder<T> encoder, Decoder<T> decoder) {
+      super(kind, encoder, decoder);
+      this.schema = schema;
+    }
+  }
 }

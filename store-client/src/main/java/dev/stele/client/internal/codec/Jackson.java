@@ -203,18 +203,45 @@ record Jackson(String databind, ClassLoader loader) {
             Proxy.newProxyInstance(loader, new Class<?>[] {converter}, handler), textType, text);
   }
 
+  /** The mapper's {@code SerializerProvider}. Jackson 3 reveals it only to a visitor. */
+  Object serializers(Mapper mapper) throws ReflectiveOperationException {
+    Class<?> visitor = type("jsonFormatVisitors.JsonFormatVisitorWrapper");
+    Object[] provider = new Object[1];
+    InvocationHandler handler =
+        (proxy, method, arguments) -> {
+          if (method.getName().startsWith("set")) {
+            provider[0] = arguments[0];
+          }
+          return null;
+        };
+    Object proxy = Proxy.newProxyInstance(loader, new Class<?>[] {visitor}, handler);
+    call(mapper.mapper(), "acceptJsonFormatVisitor", String.class, proxy);
+    return provider[0];
+  }
+
+  /** One of the annotations that both versions share, or this version's {@code JsonSerialize}. */
+  Class<?> annotation(String name) throws ClassNotFoundException {
+    return name.equals("JsonSerialize")
+        ? type("annotation." + name)
+        : Class.forName("com.fasterxml.jackson.annotation." + name, true, loader);
+  }
+
   private Class<?> type(String name) throws ClassNotFoundException {
     return Class.forName(databind + "." + name, true, loader);
   }
 
-  private static Object call(Object target, String name, Object... arguments)
+  static Object call(Object target, String name, Object... arguments)
       throws ReflectiveOperationException {
     for (Method method : target.getClass().getMethods()) {
       Class<?>[] types = method.getParameterTypes();
       if (method.getName().equals(name)
           && types.length == arguments.length
           && IntStream.range(0, types.length)
-              .allMatch(i -> types[i].isPrimitive() || types[i].isInstance(arguments[i]))) {
+              .allMatch(
+                  i ->
+                      types[i].isPrimitive()
+                          || arguments[i] == null
+                          || types[i].isInstance(arguments[i]))) {
         return method.invoke(target, arguments);
       }
     }

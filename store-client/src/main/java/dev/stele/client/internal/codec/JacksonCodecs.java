@@ -58,16 +58,18 @@ public final class JacksonCodecs {
     Jackson chosen =
         versions.stream().filter(it -> traits.uses(it.databind())).findFirst().orElse(first);
     LosslessJson<T> json = new LosslessJson<>(type, traits, chosen);
+    DerivedSchema schema = new DerivedSchema(kind, type, chosen, json.plain());
     if (chosen.equals(first)) {
-      return new FunctionCodec.Copying<>(kind, json::encode, json::decode);
+      return new FunctionCodec.Json<>(kind, schema, json::encode, json::decode);
     }
     // Release 0.5.0 wrote such a type with the first version, which ignored its annotations.
     Map<String, Boolean> exact =
         Map.of("FAIL_ON_UNKNOWN_PROPERTIES", true, "ACCEPT_FLOAT_AS_INT", false);
     List<Jackson.Mapper> readers =
         List.of(chosen.mapper(traits, false, exact), first.mapper(traits, false, exact));
-    return new FunctionCodec.Copying<>(
+    return new FunctionCodec.Json<>(
         kind,
+        schema,
         json::encode,
         bytes -> {
           for (Jackson.Mapper reader : readers) {

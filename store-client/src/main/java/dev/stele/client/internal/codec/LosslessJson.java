@@ -26,6 +26,10 @@ final class LosslessJson<T> {
             type, direct, traits.hasHiddenState() ? Mappers.of(jackson, traits, true) : null);
   }
 
+  Jackson.Mapper plain() {
+    return plain;
+  }
+
   /** Nulls are written only if they matter, for example because a field has another default. */
   byte[] encode(T body) throws ReflectiveOperationException {
     String problem = null;

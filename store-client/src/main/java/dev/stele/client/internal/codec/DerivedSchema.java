@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.codec;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.stele.client.kind.FactKind;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The JSON Schema of a kind's Java type, as the text of a policy. Thread-safe. */
+public final class DerivedSchema {
+  /** Stored in policies, so never reword it. Only schemas with this comment are widened. */
+  private static final String MARK = "Derived from a Java type, and widened by Facts.declare.";
+
+  private static final String COMMENT = "$comment";
+
+  private final String kind;
+  private final Class<?> type;
+  private final Jackson jackson;
+  private final Jackson.Mapper mapper;
+
+  DerivedSchema(String kind, Class<?> type, Jackson jackson, Jackson.Mapper mapper) {
+    this.kind = kind;
+    this.type = type;
+    this.jackson = jackson;
+    this.mapper = mapper;
+  }
+
+  /**
+   * A stored schema that also accepts a declared one's bodies.
+   *
+   * @param schema the stored text itself, if nothing has changed
+   * @param relaxed the paths at which the stored schema rejected such bodies
+   */
+  public record Widened(String schema, List<String> relaxed) {}
+
+  /** Empty unless the kind stores a Java type as JSON. */
+  public static Optional<DerivedSchema> of(FactKind<?> kind) {
+    return kind.codec() instanceof FunctionCodec.Json<?> json
+        ? Optional.of(json.schema)
+        : Optional.empty();
+  }
+
+  public String text() {
+    try {
+      Map<String, Object> schema = new TypeSchema(jackson, mapper).derive(type);
+      schema.put(COMMENT, MARK);
+      return new String(mapper.write(schema), UTF_8);
+    } catch (ReflectiveOperationException e) {
+      throw failure("derive", e);
+    }
+  }
+
+  /**
+   * Empty unless both schemas were derived from types.
+   *
+   * @throws IllegalStateException if a field has incompatible types in them
+   */
+  public Optional<Widened> widen(String stored, String declared) {
+    if (!stored.contains(MARK) || !declared.contains(MARK)) {
+      return Optional.empty();
+    }
+    try {
+      Map<String, Object> schema = parse(stored);
+      SchemaWidening widening = new SchemaWidening(kind);
+      widening.widen("", schema, parse(declared));
+      String text = schema.equals(parse(stored)) ? stored : new String(mapper.write(schema), UTF_8);
+      return Optional.of(new Widened(text, widening.relaxed()));
+    } catch (ReflectiveOperationException e) {
+      throw failure("widen", e);
+    }
+  }
+
+  @SuppressWarnings("unchecked") // the names in a JSON object are strings
+  private Map<String, Object> parse(String schema) throws ReflectiveOperationException {
+    return mapper.read(schema.getBytes(UTF_8), Map.class);
+  }
+
+  private IllegalArgumentException failure(String verb, ReflectiveOperationException thrown) {
+    Throwable cause = thrown.getCause() == null ? thrown : thrown.getCause();
+    return new IllegalArgumentException(
+        "cannot "
+            + verb
+            + " the schema of "
+            + type.getName()
+            + " for the kind "
+            + kind
+            + ": "
+            + cause,
+        cause);
+  }
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.codec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.annotation.JsonAnyGetter;
+import com.fasterxml.jackson.annotation.JsonAnySetter;
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.KindPolicy;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Both versions of Jackson yield the same schema, with the names and forms that they write. */
+final class TypeSchemaTest {
+  enum Phase {
+    @JsonProperty("up")
+    UP,
+    DOWN
+  }
+
+  record Box<T>(T value) {}
+
+  @SuppressWarnings("ArrayRecordComponent") // applications store such values
+  record Plain(
+      int count,
+      Box<Double> box,
+      List<Phase> phases,
+      Map<String, long[]> series,
+      Duration timeout,
+      byte[] bytes,
+      Optional<String> note,
+      @Nullable Plain next) {
+    public boolean isDerived() {
+      return true;
+    }
+  }
+
+  record Name(@JsonValue String text) {}
+
+  @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.WRAPPER_ARRAY)
+  record Tagged(int size) {}
+
+  @JsonFormat(shape = JsonFormat.Shape.ARRAY)
+  record Pair(int left, int right) {}
+
+  record Annotated(
+      @JsonProperty("max-size") int maxSize,
+      @JsonIgnore int ignored,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean paused,
+      @JsonFormat(shape = JsonFormat.Shape.STRING) long id,
+      @JsonUnwrapped Box<String> flat,
+      Name name,
+      Tagged tagged,
+      Pair pair,
+      @JsonAnySetter @JsonAnyGetter Map<String, Object> unknown) {}
+
+  static final class Bean {
+    public int port;
+    private boolean paused;
+    private String note;
+
+    public boolean isPaused() {
+      return paused;
+    }
+
+    public Optional<String> getNote() {
+      return Optional.ofNullable(note);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {Jackson.V2, Jackson.V3})
+  void aBeansGetterCanMakeAFieldOptional(String jackson) throws Exception {
+    assertSchema(
+        Bean.class,
+        jackson,
+        """
+        {"type": "object", "required": ["paused", "port"],
+         "properties": {"port": {"type": "integer"}, "paused": {"type": "boolean"},
+                        "note": {"type": ["string", "null"]}}}
+        """);
+  }
+
+  private static void assertSchema(Class<?> type, String jackson, String expected)
+      throws Exception {
+    FactKind<?> kind =
+        new FactKind<>(
+            "k", JacksonCodecs.of("k", type, List.of(new Jackson(jackson, type.getClassLoader()))));
+    ObjectMapper mapper = new ObjectMapper();
+    Map<?, ?> schema = mapper.readValue(KindPolicy.of(kind).jsonSchema(), Map.class);
+    // Stored policies have this text.
+    assertThat(schema.remove("$comment"))
+        .isEqualTo("Derived from a Java type, and widened by Facts.declare.");
+    assertThat(schema).isEqualTo(mapper.readValue(expected, Map.class));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {Jackson.V2, Jackson.V3})
+  void fieldsAreTypedAndRequiredUnlessOptional(String jackson) throws Exception {
+    assertSchema(
+        Plain.class,
+        jackson,
+        """
+        {"type": "object", "required": ["box", "bytes", "count", "phases", "series", "timeout"],
+         "properties": {
+           "count": {"type": "integer"},
+           "box": {"type": "object", "required": ["value"], "properties": {"value": {"type": "number"}}},
+           "phases": {"type": "array", "items": {"type": ["string", "null"], "enum": ["up", "DOWN", null]}},
+           "series": {"type": "object",
+                      "additionalProperties": {"type": ["array", "null"], "items": {"type": "integer"}}},
+           "timeout": {"type": "string"},
+           "bytes": {"type": "string"},
+           "note": {"type": ["string", "null"]},
+           "next": {}}}
+        """);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {Jackson.V2, Jackson.V3})
+  void annotationsRenameFieldsOrLeaveTheirFormOpen(String jackson) throws Exception {
+    assertSchema(
+        Annotated.class,
+        jackson,
+        """
+        {"type": "object", "required": ["id", "max-size", "name", "pair", "tagged"],
+         "properties": {"max-size": {"type": "integer"}, "paused": {"type": ["boolean", "null"]},
+                        "id": {}, "name": {}, "tagged": {}, "pair": {}}}
+        """);
+  }
+}

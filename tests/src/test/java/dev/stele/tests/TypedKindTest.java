@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.tests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies.SnakeCaseStrategy;
+import com.fasterxml.jackson.databind.annotation.JsonNaming;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
+import com.google.common.collect.Collections2;
+import dev.stele.cli.PatientClient;
+import dev.stele.client.Calls;
+import dev.stele.client.FactKey;
+import dev.stele.client.Facts;
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.InvalidRequestException;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.Kinds;
+import dev.stele.server.testing.StoreExtension;
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * The server enforces the schema of a Java type, and accepts every version that has declared it.
+ */
+@Tag("integration")
+final class TypedKindTest {
+  @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(1).build();
+
+  @AutoClose private final StoreClient client = PatientClient.connect(STORE.endpoints());
+  private final Facts facts = client.facts();
+
+  record Port(int number) {}
+
+  record NamedPort(int number, String name) {}
+
+  enum Tier {
+    WEB
+  }
+
+  enum MoreTiers {
+    WEB,
+    BATCH
+  }
+
+  record First(int replicas, String image, List<Port> ports, Tier tier) {}
+
+  /** Adds fields and a constant. */
+  @JsonInclude(JsonInclude.Include.ALWAYS)
+  record Second(int replicas, String image, List<NamedPort> ports, MoreTiers tier, String zone) {}
+
+  /** Removes fields, and makes one optional. */
+  record Third(int replicas, @Nullable String image, boolean paused) {}
+
+  private static final List<Object> VERSIONS =
+      List.of(
+          new First(1, "a", List.of(new Port(80)), Tier.WEB),
+          new Second(2, "b", List.of(new NamedPort(80, "http")), MoreTiers.BATCH, "eu"),
+          new Third(3, null, true));
+
+  @SuppressWarnings("unchecked") // the class of a T
+  private static <T> FactKind<T> kind(String name, T body) {
+    return Kinds.json(name, (Class<T>) body.getClass());
+  }
+
+  private <T> void assertWritable(String name, T body) {
+    FactKey<T> key = FactKey.of(kind(name, body), "a");
+    facts.put(key, body).join();
+    assertThat(facts.get(key).join().fact().orElseThrow().body()).isEqualTo(body);
+  }
+
+  private void assertRejected(String kind, String json, String field) {
+    assertThatThrownBy(() -> Calls.await(facts.put(Keys.json(kind + "/typed"), json)))
+        .isInstanceOf(InvalidRequestException.class)
+        .hasMessageContaining(field);
+  }
+
+  @Test
+  void aMisspelledOrMistypedFieldIsRejected() {
+    facts.declare(Kinds.json("typo", First.class)).join();
+    String valid =
+        """
+        {"replicas": 3, "image": "a", "ports": [{"number": 80}], "tier": "WEB"}
+        """;
+    facts.put(Keys.json("typo/typed"), valid).join();
+    assertRejected("typo", valid.replace("replicas", "replica"), "replicas");
+    assertRejected("typo", valid.replace("3", "\"3\""), "replicas");
+    assertRejected("typo", valid.replace("3", "1.5"), "replicas");
+    assertRejected("typo", valid.replace("\"a\"", "null"), "image");
+    assertRejected("typo", valid.replace("number", "nummer"), "number");
+    assertRejected("typo", valid.replace("WEB", "web"), "tier");
+  }
+
+  @Test
+  void versionsDeclareInAnyOrderAndAllKeepWriting() {
+    int run = 0;
+    for (List<Object> order : Collections2.permutations(VERSIONS)) {
+      String name = "order-" + run++;
+      List<Object> started = new ArrayList<>();
+      for (Object version : order) {
+        facts.declare(kind(name, version)).join();
+        started.add(version);
+        started.forEach(body -> assertWritable(name, body));
+      }
+      long revision = policyRevision(name);
+      order.forEach(version -> facts.declare(kind(name, version)).join());
+      assertThat(policyRevision(name)).as("restarts change nothing").isEqualTo(revision);
+      assertRejected(name, "{\"replica\": 3}", "replicas");
+      assertRejected(name, "{\"replicas\": 3, \"zone\": 1}", "zone");
+    }
+  }
+
+  private long policyRevision(String kind) {
+    return facts.get(Keys.kind(kind)).join().fact().orElseThrow().modRevision();
+  }
+
+  @Test
+  void versionsDeclareConcurrently() {
+    VERSIONS.stream()
+        .map(version -> facts.declare(kind("race", version)))
+        .toList()
+        .forEach(CompletableFuture::join);
+    VERSIONS.forEach(body -> assertWritable("race", body));
+  }
+
+  @Test
+  void aNewVersionWritesBackAnOldFact() {
+    FactKind<Second> second = Kinds.json("old", Second.class);
+    facts.declare(Kinds.json("old", First.class)).join();
+    assertWritable("old", VERSIONS.get(0));
+    facts.declare(second).join();
+    Second read = facts.get(FactKey.of(second, "a")).join().fact().orElseThrow().body();
+    assertThat(read.zone()).isNull();
+    assertWritable("old", read);
+  }
+
+  @Test
+  void anOperatorsChangesStay() {
+    KindPolicy derived = KindPolicy.of(Kinds.json("tuned", First.class));
+    String schema = derived.jsonSchema().replace("\"integer\"", "\"integer\",\"minimum\":1");
+    facts.put(Keys.kind("tuned"), derived.withMaxFacts(7).withJsonSchema(schema)).join();
+    assertThat(facts.declare(Kinds.json("tuned", Third.class)).join().maxFacts()).isEqualTo(7);
+    assertRejected("tuned", "{\"replicas\": 0}", "minimum");
+
+    facts.put(Keys.kind("free"), KindPolicy.json()).join();
+    assertThat(facts.declare(Kinds.json("free", First.class)).join().jsonSchema()).isEmpty();
+  }
+
+  @Test
+  void aChangedTypeOfAFieldFailsTheDeclaration() {
+    record Textual(String replicas) {}
+    facts.declare(Kinds.json("changed", Third.class)).join();
+    assertThatThrownBy(() -> Calls.await(facts.declare(Kinds.json("changed", Textual.class))))
+        .isInstanceOf(IllegalStateException.class)
+        .hasMessageContaining("[integer] at /replicas, but this program declares [string]");
+  }
+
+  @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.WRAPPER_ARRAY)
+  @JsonSubTypes(@JsonSubTypes.Type(Disk.class))
+  sealed interface Volume {}
+
+  record Disk(int size) implements Volume {}
+
+  @JsonNaming(SnakeCaseStrategy.class)
+  record Unusual(
+      Volume rootVolume,
+      @JsonSerialize(contentUsing = ToStringSerializer.class) List<Long> ids,
+      @JsonFormat(shape = JsonFormat.Shape.NUMBER) Tier tier,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> tags,
+      Map<Tier, List<String>> gaps,
+      BigDecimal price,
+      UUID id,
+      Object anything,
+      @Nullable Unusual parent) {}
+
+  @Test
+  void theSchemaAcceptsWhatAnnotationsWrite() {
+    Unusual body =
+        new Unusual(
+            new Disk(1),
+            List.of(1L),
+            Tier.WEB,
+            List.of(),
+            Map.of(Tier.WEB, Arrays.asList("a", null)),
+            new BigDecimal("19.90"),
+            new UUID(1, 2),
+            List.of(1),
+            null);
+    FactKind<Unusual> kind = kind("unusual", body);
+    assertThat(facts.declare(kind).join().jsonSchema()).contains("root_volume");
+    facts.put(FactKey.of(kind, "a"), body).join();
+  }
+}
