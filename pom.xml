@@ -889,6 +889,7 @@
                   <reportsDirectory>${project.build.directory}/second-java-reports</reportsDirectory>
                   <includes>
                     <include>dev/stele/client/**/*Test.java</include>
+                    <include>**/LockEquivalenceTest.java</include>
                     <include>dev/stele/tls/**/*Test.java</include>
                     <include>**/*Tls*Test.java</include>
                   </includes>

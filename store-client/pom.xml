@@ -23,6 +23,8 @@
     <!-- Without "lib" in it: Netty's native code takes its package to begin behind the last one. -->
     <inside>dev.stele.client.internal.inside</inside>
     <shaded-jar.phase>package</shaded-jar.phase>
+    <!-- As on a server: the common pool and the client's own threads take their sizes from this. -->
+    <tests.common-pool>-XX:ActiveProcessorCount=16</tests.common-pool>
   </properties>
 
   <dependencies>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.concurrent.FutureWait;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -27,11 +29,17 @@ public final class Calls {
    * suppressed exception. An interrupt ends the wait. It gives up a request for a lease, a claim or
    * a registration; any other request continues.
    *
+   * <p>The wait never runs other tasks or callbacks on this thread, even if the future is not the
+   * client's. It is therefore safe while the thread holds a {@link FencedLock}.
+   *
    * @throws InterruptedException if this thread is interrupted
    * @throws CancellationException if the future was cancelled
    * @throws CompletionException wrapping a checked exception; requests never fail with one
    */
   public static <T> T await(CompletableFuture<T> future) throws InterruptedException {
+    if (!(future instanceof ClientFuture)) {
+      FutureWait.interruptibly(future);
+    }
     try {
       return future.get();
     } catch (ExecutionException e) {

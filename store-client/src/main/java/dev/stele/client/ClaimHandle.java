@@ -41,7 +41,7 @@ public interface ClaimHandle extends AutoCloseable {
    */
   CompletableFuture<Duration> draining();
 
-  /** Completes when the claim is lost or released. */
+  /** Completes when the claim is lost or released. It is done whenever {@link #state} is LOST. */
   CompletableFuture<Void> lost();
 
   /**

@@ -31,6 +31,11 @@ import java.util.concurrent.locks.Lock;
  *
  * <p>Thread-safe. All objects of one client and name are equal, and are the same lock.
  *
+ * <p>As with {@link java.util.concurrent.locks.ReentrantLock}, the holder is a thread. The client's
+ * waits, including {@link Calls#await}, run no other task on it. But {@code join} or {@code get} on
+ * another future may, and that task would reenter the lock. For work that continues in other
+ * threads or stages, use {@link Leases#acquire}.
+ *
  * <p>The client uses memory only for locks that are held or awaited. Waiting does not pin a virtual
  * thread.
  *

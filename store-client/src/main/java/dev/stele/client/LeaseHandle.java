@@ -56,7 +56,11 @@ public interface LeaseHandle extends AutoCloseable {
   /** Adds a listener, which first receives the current status. */
   void addListener(LeaseListener listener);
 
-  /** Completes with the final status when the lease is lost, on one of the client's own threads. */
+  /**
+   * Completes with the final status when the lease is lost. Like {@link #status}, its {@code
+   * isDone} is computed from the clock, so you can poll it. Callbacks that were added before the
+   * loss run on one of the client's own threads.
+   */
   CompletableFuture<LeaseStatus> lost();
 
   /**

@@ -180,7 +180,8 @@ public final class StoreClientBuilder {
    *
    * <p>{@code Runnable::run} opts out of this isolation: callbacks then run on the transport thread
    * of requests, which saves a thread switch. They must never block, because that would stall
-   * requests and their timeouts. Lease renewals continue even then.
+   * requests and their timeouts. Lease renewals continue even then. Acquiring a lock there throws
+   * {@link IllegalStateException}.
    */
   public StoreClientBuilder callbackExecutor(Executor executor) {
     callbackExecutor = Optional.of(executor);
@@ -292,7 +293,11 @@ public final class StoreClientBuilder {
   private Executor callbacks() {
     String name = "stele-client-callback-";
     return callbackExecutor
-        .map(it -> CallbackExecutor.isDirect(it) ? it : CallbackExecutor.isolating(name, it))
+        .map(
+            it ->
+                CallbackExecutor.isDirect(it)
+                    ? CallbackExecutor.direct(it)
+                    : CallbackExecutor.isolating(name, it))
         .orElseGet(() -> new ListenerExecutor(name));
   }
 }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaModifier.PROTECTED;
 import static com.tngtech.archunit.core.domain.JavaModifier.PUBLIC;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaCodeUnit;
 import com.tngtech.archunit.core.domain.JavaMember;
@@ -18,8 +20,11 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.concurrent.BoundedWait;
+import dev.stele.client.internal.concurrent.FutureWait;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The client does not depend on the server, and its public API shows only its own types. */
@@ -34,6 +39,13 @@ final class ClientArchitectureTest {
           "dev.stele.proto.",
           "dev.stele.v1.",
           "dev.stele.client.internal.");
+
+  private static final Pattern PLAIN =
+      Pattern.compile(
+          "<init>|(completed|failed)(Future|Stage)|(all|any)Of|(run|supply)Async"
+              + "|minimalCompletionStage");
+  private static final Pattern SHARED =
+      Pattern.compile("parallel(Stream)?|orTimeout|completeOnTimeout|delayedExecutor");
 
   @ArchTest
   static final ArchRule clientNeverImportsTheServer =
@@ -77,23 +89,39 @@ final class ClientArchitectureTest {
           .haveNameMatching("java\\.util\\.concurrent\\.ThreadLocalRandom|java\\.time\\.Clock");
 
   @ArchTest
-  static final ArchRule failuresNameTheCallersLine =
+  static final ArchRule everyFutureIsAClientFuture =
       noClasses()
           .that()
-          .resideInAPackage("dev.stele.client.internal..")
-          .and()
-          .haveSimpleNameNotEndingWith("Test")
-          .and()
           .areNotAssignableTo(ClientFuture.class)
           .and()
-          .doNotHaveFullyQualifiedName("dev.stele.client.internal.replica.ViewPublisher")
+          .doNotBelongToAnyOf(FutureWait.class, BoundedWait.class)
+          .and()
+          .areNotInterfaces()
           .should()
-          .callConstructor(CompletableFuture.class)
+          .accessTargetWhere(describe("creates a plain future", ClientArchitectureTest::isPlain))
+          .because("its waits run no other work, and its failures name the caller's line");
+
+  @ArchTest
+  static final ArchRule nothingNeedsTheSharedThreadsOfTheJdk =
+      noClasses()
+          .that()
+          .areNotAssignableTo(ClientFuture.class)
+          .and()
+          .doNotBelongToAnyOf(FutureWait.class)
+          .should()
+          .dependOnClassesThat()
+          .haveNameMatching("java\\.util\\.concurrent\\.ForkJoin.*")
           .orShould()
-          .callMethod(CompletableFuture.class, "failedFuture", Throwable.class)
-          .orShould()
-          .callMethod(CompletableFuture.class, "completedFuture", Object.class)
-          .because("callers get futures that tell where they waited");
+          .accessTargetWhere(
+              describe(
+                  "uses the common pool or the timer of futures",
+                  (JavaAccess<?> access) -> SHARED.matcher(access.getName()).matches()))
+          .because("the application may block them all, and waiting there runs its tasks");
+
+  private static boolean isPlain(JavaAccess<?> access) {
+    return access.getTargetOwner().isEquivalentTo(CompletableFuture.class)
+        && PLAIN.matcher(access.getName()).matches();
+  }
 
   private static ArchCondition<JavaClass> showNoHiddenType() {
     return new ArchCondition<>("show no gRPC, Protobuf, Netty, Guava, message or internal type") {

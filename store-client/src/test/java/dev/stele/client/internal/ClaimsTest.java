@@ -187,13 +187,15 @@ final class ClaimsTest {
     StoreClient client = cluster.client("a:1");
     ClaimHandle claim = client.claims().next("p", lease(client)).join();
     FakeWatches.Stream stream = cluster.a.watches.last().begins();
+    CompletableFuture<Duration> callback = claim.draining().thenApply(left -> left);
     later.set(true);
     stream.events(false, put(110, claim.grant().key(), owned(Claim.State.DRAINING, 1, 5_000)));
-    assertThat(claim.draining()).as("on the thread that tells all claims").isNotDone();
+    assertThat(callback).as("on the thread that tells all claims").isNotDone();
+    assertThat(claim.draining()).isDone();
     assertThat(claim.state()).isEqualTo(State.DRAINING);
     stream.events(false, delete(111, claim.grant().key().text()));
     handed.forEach(Runnable::run);
-    assertThat(claim.draining()).isCompletedWithValue(Duration.ofSeconds(5));
+    assertThat(callback).isCompletedWithValue(Duration.ofSeconds(5));
     assertThat(claim.lost()).isCompleted();
   }
 

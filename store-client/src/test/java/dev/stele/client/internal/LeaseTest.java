@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.client.ClaimHandle;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
@@ -37,6 +38,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -91,6 +93,32 @@ final class LeaseTest {
     StoreClient client = cluster.client("a:1");
     assertThat(client.leases().acquireAnonymous(TEN).join().name()).isEqualTo("anonymous/7");
     assertThat(cluster.a.received(0, AcquireLeaseRequest.class).getName()).isEmpty();
+  }
+
+  @Test
+  void lostIsDoneAtTheDeadlineEvenIfNoTimerHasRun() {
+    StoreClient client = cluster.client("a:1");
+    LeaseHandle lease = held(client);
+    ClaimHandle claim = client.claims().next("shards", lease).join();
+    List<CompletableFuture<?>> earlier = List.of(lease.lost(), claim.lost(), claim.draining());
+    assertThat(earlier).noneMatch(CompletableFuture::isDone);
+
+    cluster.time.suspend(Duration.ofSeconds(10));
+    assertThat(earlier).allMatch(CompletableFuture::isDone);
+    assertThat(lease.lost()).isCompletedWithValue(lease.status());
+    assertThat(claim.lost()).isCompleted();
+    assertThat(claim.draining()).isCompletedWithValue(Duration.ZERO);
+  }
+
+  @Test
+  @Tag("integration")
+  void taskThatOutlastsTheDeadlineIsCancelledEvenIfNoTimerHasRun() {
+    CompletableFuture<?> task =
+        held(cluster.client("a:1"))
+            .run(Executors.callable(() -> cluster.time.suspend(Duration.ofSeconds(10))));
+    assertThatThrownBy(task::join)
+        .isInstanceOf(CancellationException.class)
+        .hasMessageContaining("EXPIRED");
   }
 
   @Test

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
-import dev.stele.client.internal.concurrent.CallbackBatch;
+import dev.stele.client.internal.concurrent.FutureWait;
+import java.util.Collection;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The future that users of the client get. When it fails, the exception that {@code join} and
  * {@code get} throw is made on the thread that waits, so its stack trace shows the line of the
  * user's program. A {@link CompletableFuture} would throw one with the frames of a transport
- * thread. Futures that are derived from this one do the same.
+ * thread. Its waits run no other work: see {@link FutureWait}. Futures that are derived from this
+ * one do the same.
  */
 public class ClientFuture<T> extends CompletableFuture<T> {
   /** Returns a future that has failed. */
@@ -30,6 +33,13 @@ public class ClientFuture<T> extends CompletableFuture<T> {
     return future;
   }
 
+  /** Like {@link CompletableFuture#allOf}. */
+  public static CompletableFuture<@Nullable Void> all(
+      Collection<? extends CompletableFuture<?>> futures) {
+    return completed(true)
+        .thenCompose(ready -> allOf(futures.toArray(CompletableFuture<?>[]::new)));
+  }
+
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
     return new ClientFuture<>();
@@ -37,7 +47,7 @@ public class ClientFuture<T> extends CompletableFuture<T> {
 
   @Override
   public T join() {
-    beforeWaiting();
+    FutureWait.uninterruptibly(this);
     try {
       return super.join();
     } catch (CompletionException | CancellationException e) {
@@ -56,7 +66,7 @@ public class ClientFuture<T> extends CompletableFuture<T> {
 
   @Override
   public T get() throws InterruptedException, ExecutionException {
-    beforeWaiting();
+    FutureWait.interruptibly(this);
     try {
       return super.get();
     } catch (CancellationException e) {
@@ -67,17 +77,13 @@ public class ClientFuture<T> extends CompletableFuture<T> {
   @Override
   public T get(long timeout, TimeUnit unit)
       throws InterruptedException, ExecutionException, TimeoutException {
-    beforeWaiting();
+    if (!FutureWait.atMost(this, unit.toNanos(timeout))) {
+      throw new TimeoutException();
+    }
     try {
-      return super.get(timeout, unit);
+      return super.get();
     } catch (CancellationException e) {
       throw here(e);
-    }
-  }
-
-  private void beforeWaiting() {
-    if (!isDone()) {
-      CallbackBatch.beforeWaiting();
     }
   }
 

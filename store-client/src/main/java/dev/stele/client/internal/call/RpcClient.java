@@ -120,7 +120,7 @@ public final class RpcClient implements AutoCloseable {
     endpoints.prepare();
     long deadlineNanos = scheduler.nanoTime() + givenNanos;
     WriteQueue entered = sessions && rpcCall.method().write() ? queue.get() : null;
-    return new Request<>(this, rpcCall, deadlineNanos, stallNanos, callbacks, entered);
+    return new Request<>(this, rpcCall, deadlineNanos, stallNanos, callbacks.forCaller(), entered);
   }
 
   private <R> CompletableFuture<R> send(Request<?, ?, R> request) {

@@ -6,13 +6,14 @@ import dev.stele.client.ClaimHandle;
 import dev.stele.client.Compare;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseState;
-import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.SharedCall;
+import dev.stele.client.internal.call.StatusFutures;
 import dev.stele.client.kind.Claim;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A claim as its owner sees it. Its state only moves from OWNED to DRAINING to LOST. Updates come
@@ -25,10 +26,13 @@ final class DefaultClaimHandle implements ClaimHandle {
   private final ClaimRpc calls;
   private final Executor callbacks;
   private final Consumer<DefaultClaimHandle> onLost;
-  private final CompletableFuture<Duration> draining = new ClientFuture<>();
-  private final CompletableFuture<Void> lost = new ClientFuture<>();
+  private final StatusFutures<Duration> draining =
+      new StatusFutures<>(() -> state() != State.OWNED, this::drainTime);
+  private final StatusFutures<@Nullable Void> lost =
+      new StatusFutures<>(() -> state() == State.LOST, () -> null);
   private final SharedCall<Long> ending = new SharedCall<>();
   private State state = State.OWNED;
+  private Duration drainTime = Duration.ZERO;
   private long seenRevision;
 
   /**
@@ -78,12 +82,16 @@ final class DefaultClaimHandle implements ClaimHandle {
 
   @Override
   public CompletableFuture<Duration> draining() {
-    return draining.copy();
+    return draining.future();
+  }
+
+  private synchronized Duration drainTime() {
+    return drainTime;
   }
 
   @Override
   public CompletableFuture<Void> lost() {
-    return lost.copy();
+    return lost.future();
   }
 
   /**
@@ -98,13 +106,14 @@ final class DefaultClaimHandle implements ClaimHandle {
         return;
       }
       seenRevision = revision;
-      if (state == State.OWNED && drainsHere(claim)) {
+      if (state() == State.OWNED && drainsHere(claim)) {
         state = State.DRAINING;
+        Duration left = Duration.ofMillis(claim.drainMillis()).minus(passed);
+        drainTime = left.isNegative() ? Duration.ZERO : left;
       }
     }
     if (drainsHere(claim)) {
-      Duration left = Duration.ofMillis(claim.drainMillis()).minus(passed);
-      drain(left.isNegative() ? Duration.ZERO : left);
+      draining.announce(callbacks);
     } else {
       lose();
     }
@@ -126,16 +135,8 @@ final class DefaultClaimHandle implements ClaimHandle {
       state = State.LOST;
     }
     onLost.accept(this);
-    drain(Duration.ZERO);
-    if (!lost.isDone()) {
-      callbacks.execute(() -> lost.complete(null));
-    }
-  }
-
-  private void drain(Duration left) {
-    if (!draining.isDone()) {
-      callbacks.execute(() -> draining.complete(left));
-    }
+    draining.announce(callbacks);
+    lost.announce(callbacks);
   }
 
   @Override

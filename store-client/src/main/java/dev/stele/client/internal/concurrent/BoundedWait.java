@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.concurrent;
 
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * A wait in real time that interrupts do not end. Closing it restores the thread's interrupt
@@ -18,6 +14,15 @@ public final class BoundedWait implements AutoCloseable {
   /** A wait that ends after this time. */
   public BoundedWait(long limitNanos) {
     this.deadlineNanos = System.nanoTime() + limitNanos;
+  }
+
+  /** Sleeps for this time. Unlike the JDK's timeouts, it needs no other thread to wake up. */
+  public static void sleep(long nanos) {
+    try (BoundedWait wait = new BoundedWait(nanos)) {
+      while (wait.leftNanos() > 0) {
+        wait.step(new CompletableFuture<>(), Long.MAX_VALUE);
+      }
+    }
   }
 
   /** Moves the deadline to this time from now, unless it is earlier. */
@@ -38,11 +43,9 @@ public final class BoundedWait implements AutoCloseable {
   /** Returns when {@code future} completes, on an interrupt, or after this time or the deadline. */
   public void step(CompletableFuture<?> future, long limitNanos) {
     try {
-      future.get(Math.min(limitNanos, leftNanos()), TimeUnit.NANOSECONDS);
+      boolean unused = FutureWait.atMost(future, Math.min(limitNanos, leftNanos()));
     } catch (InterruptedException e) {
       interrupted = true;
-    } catch (ExecutionException | CancellationException | TimeoutException e) {
-      // The caller checks the future.
     }
   }
 

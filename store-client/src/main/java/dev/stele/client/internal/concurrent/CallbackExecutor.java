@@ -15,6 +15,12 @@ import org.jspecify.annotations.Nullable;
 public final class CallbackExecutor implements Executor {
   private static final Log LOG = Log.of(CallbackExecutor.class);
 
+  /** Set in a {@link Bypass}, and in the callbacks of its requests and timers. */
+  private static final ThreadLocal<Boolean> BYPASSING = ThreadLocal.withInitial(() -> false);
+
+  /** Set in the callbacks of {@link #direct}. */
+  private static final ThreadLocal<Boolean> DIRECT = ThreadLocal.withInitial(() -> false);
+
   private final Executor executor;
   private final @Nullable Executor application;
   private final AtomicBoolean warned = new AtomicBoolean();
@@ -43,6 +49,53 @@ public final class CallbackExecutor implements Executor {
    */
   public static CallbackExecutor isolating(String name, Executor application) {
     return new CallbackExecutor(new ListenerExecutor(name), application);
+  }
+
+  /** Wraps an executor that {@link #isDirect}, for {@link #isInDirectCallback}. */
+  public static Executor direct(Executor application) {
+    return callback -> application.execute(() -> runWith(DIRECT, callback));
+  }
+
+  /** Whether this thread runs a callback that must not block, because requests need the thread. */
+  public static boolean isInDirectCallback() {
+    return DIRECT.get();
+  }
+
+  private static void runWith(ThreadLocal<Boolean> flag, Runnable task) {
+    boolean before = flag.get();
+    flag.set(true);
+    try {
+      task.run();
+    } finally {
+      flag.set(before);
+    }
+  }
+
+  /**
+   * While it is open, the requests and timers that this thread starts, and those that follow from
+   * them, complete on the client's own threads. A blocking call needs that, because the threads of
+   * the application's executor may all be waiting in such calls. No user code may depend on them.
+   */
+  public static final class Bypass implements AutoCloseable {
+    private final boolean before = BYPASSING.get();
+
+    /** Opens it for this thread. */
+    public Bypass() {
+      BYPASSING.set(true);
+    }
+
+    @Override
+    public void close() {
+      BYPASSING.set(before);
+    }
+  }
+
+  /** The executor for the callbacks of a request or timer that this thread starts now. */
+  public Executor forCaller() {
+    if (application == null || !BYPASSING.get()) {
+      return this;
+    }
+    return callback -> executeOrRun(executor, () -> runWith(BYPASSING, callback));
   }
 
   /** Whether {@code executor} is one like {@code Runnable::run}, which has no threads. */
@@ -105,7 +158,8 @@ public final class CallbackExecutor implements Executor {
 
       @Override
       public void schedule(long delayNanos, Runnable task) {
-        clock.schedule(delayNanos, () -> execute(task));
+        Executor target = forCaller();
+        clock.schedule(delayNanos, () -> target.execute(task));
       }
 
       @Override

@@ -144,8 +144,7 @@ final class MemberTerm {
     Map<FactKey<Endpoint>, CompletableFuture<Got<Endpoint>>> reads = new LinkedHashMap<>();
     Stream.concat(published.stream(), wanted.keySet().stream())
         .forEach(key -> reads.computeIfAbsent(key, store.facts()::get));
-    return CompletableFuture.allOf(reads.values().toArray(CompletableFuture<?>[]::new))
-        .thenCompose(all -> replace(reads, wanted));
+    return ClientFuture.all(reads.values()).thenCompose(all -> replace(reads, wanted));
   }
 
   private CompletableFuture<Boolean> replace(

@@ -457,8 +457,7 @@ final class Sharded implements DefaultController.Runs {
     }
     keys.end();
     leaseCache.informer().close();
-    return CompletableFuture.allOf(
-            campaigns().stream().map(Campaign::stop).toArray(CompletableFuture<?>[]::new))
+    return ClientFuture.all(campaigns().stream().map(Campaign::stop).toList())
         .thenRun(count::leave);
   }
 

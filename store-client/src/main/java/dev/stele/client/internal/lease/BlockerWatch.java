@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.lease;
 
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
-
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
@@ -33,12 +31,12 @@ final class BlockerWatch implements WatchListener, AutoCloseable {
         queues.watch(blockers.range(request.queue())).from(revision + 1).deletesOnly().start(this);
   }
 
-  /** Also completes when the waiter's lease is lost, and after this time. */
-  CompletableFuture<?> chance(LeaseHandle own, long leftNanos) {
+  /** Also completes when the waiter's lease is lost. */
+  CompletableFuture<?> chance(LeaseHandle own) {
     CompletableFuture<?> lost = own.lost();
     CompletableFuture<?> unusedWake = lost.thenRun(() -> chance.complete(true));
     CompletableFuture<?> unusedEnd = chance.whenComplete((woken, failure) -> lost.cancel(false));
-    return chance.completeOnTimeout(true, leftNanos, NANOSECONDS);
+    return chance;
   }
 
   @Override
@@ -65,6 +63,7 @@ final class BlockerWatch implements WatchListener, AutoCloseable {
 
   @Override
   public void close() {
+    chance.complete(true);
     watch.close();
   }
 }

@@ -13,6 +13,7 @@ import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.PendingReleases;
 import dev.stele.client.internal.concurrent.BoundedWait;
+import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.lease.Locks.Ownership;
 import java.time.Duration;
 import java.util.Objects;
@@ -93,7 +94,9 @@ class DefaultFencedLock implements FencedLock {
       own = null;
     }
     if (own == null) {
-      return acquireFirst(new LockWait(locks, leaseName, options, waitNanos, interruptible));
+      try (CallbackExecutor.Bypass unused = Locks.beginWait(this)) {
+        return acquireFirst(new LockWait(locks, leaseName, options, waitNanos, interruptible));
+      }
     }
     // A new lease would hide the gap from the outer critical section.
     checkNotLost(this, own.lease, own.lease.status());

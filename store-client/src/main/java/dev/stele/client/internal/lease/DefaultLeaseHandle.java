@@ -13,6 +13,7 @@ import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.SharedCall;
+import dev.stele.client.internal.call.StatusFutures;
 import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.concurrent.SerialExecutor;
@@ -57,7 +58,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
   private final TaskThreads threads;
   private final List<Subscriber> listeners = new ArrayList<>();
   private final Set<LeaseTask<?>> tasks = new HashSet<>();
-  private final List<CompletableFuture<LeaseStatus>> awaiting = new ArrayList<>();
+  private final StatusFutures<LeaseStatus> losses =
+      new StatusFutures<>(() -> state() == LeaseState.LOST, this::status);
   private final SharedCall<LeaseChange> ending = new SharedCall<>();
   private boolean tasksEnded;
   private @Nullable CompletableFuture<@Nullable Void> tasksReturned;
@@ -135,7 +137,12 @@ final class DefaultLeaseHandle implements LeaseHandle {
 
   private void deliver(Subscriber target, LeaseStatus status) {
     target.serialExecutor.postReplaceable(
-        () -> guarded(() -> target.listener.onStatus(this, status)));
+        () -> {
+          // A call that was delayed must not report a lost lease as held. The loss follows it.
+          if (status.state() == LeaseState.LOST || state() != LeaseState.LOST) {
+            guarded(() -> target.listener.onStatus(this, status));
+          }
+        });
   }
 
   /**
@@ -156,28 +163,12 @@ final class DefaultLeaseHandle implements LeaseHandle {
 
   @Override
   public CompletableFuture<LeaseStatus> lost() {
-    CompletableFuture<LeaseStatus> loss = new ClientFuture<>();
-    renewer.execute(() -> reportLoss(loss));
-    return loss;
-  }
-
-  /**
-   * Completes the future of {@link #lost}. That future is created on demand, since most leases
-   * never need it and should not cost a thread.
-   */
-  private void reportLoss(CompletableFuture<LeaseStatus> future) {
-    LeaseStatus now = announced;
-    if (now.state() == LeaseState.LOST) {
-      threads.listeners().execute(() -> future.complete(now));
-    } else {
-      awaiting.removeIf(CompletableFuture::isDone);
-      awaiting.add(future);
-    }
+    return losses.future();
   }
 
   @Override
   public <T> CompletableFuture<T> run(Callable<T> work) {
-    LeaseTask<T> task = new LeaseTask<>(work, this::forget);
+    LeaseTask<T> task = new LeaseTask<>(() -> callWhileHeld(work), this::forget);
     boolean admitted;
     synchronized (tasks) {
       admitted = !tasksEnded && status().state() != LeaseState.LOST;
@@ -199,6 +190,23 @@ final class DefaultLeaseHandle implements LeaseHandle {
           new LimitExceededException(Reason.LIMIT_REACHED, message, null, null));
     }
     return task;
+  }
+
+  /** Reads the clock, because the timer that stops the task may be late. */
+  private <T> T callWhileHeld(Callable<T> work) throws Exception {
+    cancelIfLost();
+    try {
+      return work.call();
+    } finally {
+      cancelIfLost();
+    }
+  }
+
+  private void cancelIfLost() {
+    LeaseStatus status = status();
+    if (status.state() == LeaseState.LOST) {
+      throw new CancellationException(why(status));
+    }
   }
 
   private void forget(LeaseTask<?> task) {
@@ -365,8 +373,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
     }
     listeners.forEach(target -> deliver(target, status));
     if (status.state() == LeaseState.LOST) {
-      awaiting.forEach(this::reportLoss);
-      awaiting.clear();
+      losses.announce(threads.listeners());
     }
   }
 

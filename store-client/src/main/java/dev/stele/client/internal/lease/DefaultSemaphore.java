@@ -8,6 +8,7 @@ import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseStatus;
 import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.error.Reason;
+import dev.stele.client.internal.concurrent.CallbackExecutor;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -85,8 +86,9 @@ final class DefaultSemaphore implements FencedSemaphore, TicketWait.Rule {
     }
     LockWait wait = new LockWait(locks, queue, options, waitNanos, interruptible);
     TicketWait.Request request = new TicketWait.Request(queue, queue, options, this);
+    CallbackExecutor.Bypass bypass = Locks.beginWait(this);
     locks.enter(queue);
-    try {
+    try (bypass) {
       return Optional.ofNullable(new TicketWait(queues, request, wait).acquire())
           .map(DefaultPermit::new);
     } finally {

@@ -12,8 +12,9 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
-import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.concurrent.BoundedWait;
 import dev.stele.client.internal.concurrent.CallbackBatch;
+import dev.stele.client.internal.concurrent.FutureWait;
 import dev.stele.client.internal.transport.Backoff;
 import java.time.Duration;
 import java.util.Set;
@@ -186,6 +187,13 @@ final class LockWait {
     }
   }
 
+  /** Waits for an event, but returns without it when the wait is over. */
+  void awaitUntilOver(CompletableFuture<?> event) throws InterruptedException {
+    if (!interruptible || FutureWait.atMost(event, leftNanos())) {
+      await(event);
+    }
+  }
+
   private static void giveUp(CompletableFuture<?> request) {
     if (!request.cancel(true)) {
       CompletableFuture<?> unused =
@@ -219,7 +227,7 @@ final class LockWait {
     if (interruptible) {
       NANOSECONDS.sleep(pauseNanos);
     } else {
-      new ClientFuture<>().completeOnTimeout(true, pauseNanos, NANOSECONDS).join();
+      BoundedWait.sleep(pauseNanos);
     }
   }
 

@@ -8,6 +8,7 @@ import dev.stele.client.LeaseState;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.RefusedException;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.time.Duration;
 import java.util.HashMap;
@@ -105,6 +106,22 @@ public final class Locks {
         });
   }
 
+  /**
+   * Prepares this thread to wait for a lock. Close the result when the wait is over.
+   *
+   * @throws IllegalStateException if the wait could never end
+   */
+  static CallbackExecutor.Bypass beginWait(Object lock) {
+    if (CallbackExecutor.isInDirectCallback()) {
+      throw new IllegalStateException(
+          "cannot acquire the "
+              + lock
+              + " in this callback: with a direct callbackExecutor, it runs on a thread that"
+              + " requests need. Use another executor, or leases().acquire, which does not block");
+    }
+    return new CallbackExecutor.Bypass();
+  }
+
   /** Counts this thread as a user of the lock, until it calls {@link #leave}. */
   InUse enter(String lease) {
     return inUse.compute(
@@ -141,16 +158,18 @@ public final class Locks {
    * success.
    */
   CompletableFuture<?> release(LeaseHandle lease) {
-    CompletableFuture<?> answer = lease.release();
-    AtomicBoolean first = new AtomicBoolean(true);
-    CompletableFuture<?> unused =
-        steps.retry(
-            "release the lock " + lease.name(),
-            () -> first.getAndSet(false) ? lease.release() : leases.release(lease.ref()),
-            failure ->
-                leases.isClosed()
-                    || (failure instanceof RefusedException
-                        && !(failure instanceof LimitExceededException)));
-    return answer;
+    try (CallbackExecutor.Bypass unusedScope = new CallbackExecutor.Bypass()) {
+      CompletableFuture<?> answer = lease.release();
+      AtomicBoolean first = new AtomicBoolean(true);
+      CompletableFuture<?> unused =
+          steps.retry(
+              "release the lock " + lease.name(),
+              () -> first.getAndSet(false) ? lease.release() : leases.release(lease.ref()),
+              failure ->
+                  leases.isClosed()
+                      || (failure instanceof RefusedException
+                          && !(failure instanceof LimitExceededException)));
+      return answer;
+    }
   }
 }

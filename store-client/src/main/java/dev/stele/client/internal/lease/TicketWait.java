@@ -123,7 +123,7 @@ final class TicketWait {
   private boolean awaitChance(LeaseHandle own, Blockers nearest, long revision)
       throws InterruptedException {
     try (BlockerWatch watch = new BlockerWatch(queues, request, nearest, revision)) {
-      wait.await(watch.chance(own, wait.leftNanos()));
+      wait.awaitUntilOver(watch.chance(own));
     }
     if (!wait.isOver()) {
       return true;

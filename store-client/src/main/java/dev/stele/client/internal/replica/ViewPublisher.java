@@ -4,6 +4,7 @@ package dev.stele.client.internal.replica;
 import dev.stele.client.Watch;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.replica.ReplicaStatus.Refused;
@@ -39,7 +40,7 @@ final class ViewPublisher {
   private final AtomicBoolean retrying = new AtomicBoolean();
   private volatile @Nullable DefaultReplicaView served;
   private volatile @Nullable Offer newest;
-  private volatile CompletableFuture<@Nullable Void> change = new CompletableFuture<>();
+  private volatile CompletableFuture<@Nullable Void> change = new ClientFuture<>();
   private volatile @Nullable Refusal refusal;
   private volatile boolean closed;
 
@@ -180,7 +181,7 @@ final class ViewPublisher {
 
   private void signal() {
     CompletableFuture<@Nullable Void> pending = change;
-    change = new CompletableFuture<>();
+    change = new ClientFuture<>();
     pending.complete(null);
   }
 
