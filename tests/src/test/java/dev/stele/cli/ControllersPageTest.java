@@ -7,22 +7,18 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Calls;
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.ListOptions;
 import dev.stele.client.StoreClient;
-import dev.stele.client.controller.Controller;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.LocalCluster;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
-import java.net.URLClassLoader;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,31 +26,29 @@ import org.junit.jupiter.api.io.TempDir;
 /** The code in docs/guides/controllers.md compiles unchanged, and behaves as described. */
 @Tag("integration")
 final class ControllersPageTest {
+  private static final String DEPLOYMENT = "{\"replicas\":3,\"image\":\"web:1\"}";
+
   @TempDir Path directory;
 
   @Test
   void exampleControllerReconcilesAndOtherSnippetsRun() throws Exception {
     PageCode code = new PageCode(directory);
     List<String> blocks = PageCode.blocks(PageCode.page("docs/guides/controllers.md"));
-    String program = blocks.get(0);
+    assertThat(blocks.get(0).lines().filter(line -> !line.isBlank())).hasSizeLessThan(31);
     try (LocalCluster cluster = LocalCluster.start(1);
-        StoreClient store = PatientClient.connect(cluster);
-        URLClassLoader loader = code.compile("WebController", program)) {
-      Map<String, Long> machines = new ConcurrentHashMap<>();
-      try (Controller controller = start(loader, store, machines)) {
-        Calls.await(store.facts().put(Keys.desired("prod/web"), DesiredState.replicas(3)));
-        await().until(() -> Long.valueOf(3).equals(machines.get("prod/web")));
-        // The controller records the change after it has made it.
-        await()
-            .untilAsserted(
-                () -> assertThat(running(store).map(Fact::body)).contains("{\"replicas\":3}"));
-        Calls.await(store.facts().delete(Keys.desired("prod/web")));
-        await().until(() -> running(store).isEmpty() && machines.get("prod/web") == 0);
-        assertThat(controller.status().failing()).isEmpty();
-      }
-      for (String lines : blocks.subList(1, blocks.size())) {
+        StoreClient store = PatientClient.connect(cluster)) {
+      for (String lines : blocks) {
         code.run(lines, store);
       }
+      FactKey<String> web = Keys.json("deployment/prod/web");
+      assertThatThrownBy(() -> Calls.await(store.facts().put(web, DEPLOYMENT.replace("s", ""))))
+          .hasMessageContaining("replicas");
+      Calls.await(store.facts().put(web, DEPLOYMENT));
+      await().until(() -> list(store, "status").toString().contains("\"instances\":3"));
+      Calls.await(store.facts().delete(Keys.json("instance/prod/web/1")));
+      await().until(() -> list(store, "instance").size() == 3);
+      Calls.await(store.facts().delete(web));
+      await().until(() -> list(store, "instance").isEmpty() && list(store, "status").isEmpty());
     }
   }
 
@@ -66,19 +60,20 @@ final class ControllersPageTest {
             .map(block -> block.replace("controller(\"", "controller(\"acme/"))
             .map(block -> block.replaceAll("\"(\\w+/)\"", "\"acme/$1\""))
             .toList();
-    Map<String, Long> machines = new ConcurrentHashMap<>();
     try (TenantCluster cluster = new TenantCluster();
-        StoreClient store = cluster.connect("acme-deployer");
-        URLClassLoader loader = code.compile("WebController", blocks.get(0));
-        Controller unused = start(loader, store, machines)) {
-      for (String lines : blocks.subList(1, blocks.size())) {
+        StoreClient store = cluster.connect("acme-deployer")) {
+      for (String kind : List.of("deployment", "instance", "status")) {
+        cluster.run("kind set " + kind + " --type json");
+      }
+      for (String lines : blocks) {
         code.run(lines, store);
       }
-      store.facts().put(Keys.desired("acme/prod/web"), DesiredState.replicas(3)).join();
+      store.facts().put(Keys.json("deployment/acme/prod/web"), DEPLOYMENT).join();
       store.facts().put(Keys.desired("acme/rented/a"), DesiredState.replicas(1)).join();
       for (String key :
           List.of(
-              "running/acme/prod/web",
+              "instance/acme/prod/web/2",
+              "status/acme/prod/web",
               "lease/controllers/acme/sites/shards/31",
               "control/effects/acme/machines/acme/rented/a/rent")) {
         await(key)
@@ -98,19 +93,19 @@ final class ControllersPageTest {
   private static void onlyTheUsersOfAKindGetItsPolicy(TenantCluster cluster) throws Exception {
     Map<String, Boolean> rules =
         Map.of(
-            "read running/a", true,
-            "write running/a/", true,
+            "read status/a", true,
+            "write status/a/", true,
             "read tenant:acme", true,
             "read tenant:missing", false,
-            "read running-b/", false,
-            "read running0/", false,
+            "read status-b/", false,
+            "read status0/", false,
             "read cluster", false);
     cluster.permit("grant/bob", "name *\nrole bob");
     try (StoreClient bob = cluster.connect("bob")) {
       rules.forEach(
           (rule, allowed) -> {
             cluster.permit("role/bob", rule);
-            assertThat(bob.facts().get(Keys.kind("running")).handle((it, e) -> it != null).join())
+            assertThat(bob.facts().get(Keys.kind("status")).handle((it, e) -> it != null).join())
                 .as(rule)
                 .isEqualTo(allowed);
             assertThatThrownBy(() -> bob.facts().get(Keys.kind("control")).join())
@@ -119,19 +114,11 @@ final class ControllersPageTest {
     }
   }
 
-  private static Optional<Fact<String>> running(StoreClient store) throws InterruptedException {
-    return Calls.await(store.facts().get(Keys.json("running/prod/web"))).fact();
-  }
-
-  private static Controller start(ClassLoader loader, StoreClient store, Map<String, Long> machines)
-      throws Exception {
-    Class<?> type = loader.loadClass("WebController$Machines");
-    Object outside =
-        Proxy.newProxyInstance(
-            loader,
-            new Class<?>[] {type},
-            (proxy, method, arguments) -> machines.put((String) arguments[0], (Long) arguments[1]));
-    Method start = loader.loadClass("WebController").getMethod("start", StoreClient.class, type);
-    return (Controller) start.invoke(null, store, outside);
+  private static List<String> list(StoreClient store, String kind) throws InterruptedException {
+    return Calls.await(store.facts().list(Kinds.json(kind), "", ListOptions.defaults()))
+        .facts()
+        .stream()
+        .map(Fact::body)
+        .toList();
   }
 }

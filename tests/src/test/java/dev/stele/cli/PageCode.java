@@ -28,6 +28,7 @@ final class PageCode {
   private static final Pattern JAVA_BLOCK = Pattern.compile("(?s)```java\n(.*?)```");
   private static final Pattern IMPORT = Pattern.compile("(?m)^import .*;$");
   private static final Pattern TYPE = Pattern.compile("(?m)^(?:\\w+ )*(?:class|record) (\\w+)");
+  private static final Pattern STATEMENT = Pattern.compile("(?m)^store\\.");
   private static final String STORE = StoreClient.class.getName() + " store";
   private static final JavaCompiler COMPILER = ToolProvider.getSystemJavaCompiler();
 
@@ -51,8 +52,11 @@ final class PageCode {
     return Path.of("").toAbsolutePath().getParent().resolve(name);
   }
 
-  /** The class that a block declares; empty if the block consists of statements. */
+  /** The class that a block declares; empty if it consists of statements and local records. */
   static Optional<String> typeOf(String block) {
+    if (STATEMENT.matcher(block).find()) {
+      return Optional.empty();
+    }
     return TYPE.matcher(block).results().map(it -> it.group(1)).findFirst();
   }
 

@@ -76,7 +76,7 @@ public final class Provisioner implements Reconciler<DesiredState> {
       if (bugs.contains(Bug.NOT_IDEMPOTENT)) {
         cloud.bill(order, UUID.randomUUID().toString());
       } else {
-        pass.once("bill", Effect.repeatable(id -> cloud.bill(order, id)));
+        pass.oncePerValue("bill", order, Effect.repeatable(id -> cloud.bill(order, id)));
       }
     }
     return Next.done();
