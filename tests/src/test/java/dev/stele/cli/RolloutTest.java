@@ -149,6 +149,7 @@ final class RolloutTest {
       assertThat(rollout("a").orElseThrow().fromRevision()).isEqualTo(before);
       try (LiveConfig<Integer> three = program("a-3", all)) {
         assertThat(awaitEnd("a", Phase.SUCCEEDED).percent()).isEqualTo(100);
+        assertThat(rollout("a").orElseThrow().reason()).isEmpty();
         assertThat(three.get()).isEqualTo(two.get()).isEqualTo(81);
       }
       assertThat(Calls.await(store.rollouts().abort("a", "too late")).body().phase())
@@ -212,6 +213,37 @@ final class RolloutTest {
       }
     }
     assertThat(THROWN.get()).as("about one call a second").isBetween(1, 10);
+  }
+
+  @Test
+  void aRolloutSaysWhatItWaitsFor() throws Exception {
+    FactKey<ConfigDocument> canary = Keys.config("h/canary");
+    FactKey<ConfigDocument> all = Keys.config("h/all");
+    Plan<ConfigDocument> plan =
+        Plan.first(canary, 1)
+            .then(all, 1)
+            .bake(Duration.ofMinutes(1))
+            .deadline(Duration.ofMinutes(1), Late.GO_BACK);
+    Calls.await(store.rollouts().begin("h", port(81), plan));
+    awaitReason("h", "waiting for 1 of the watchers of config/h/canary|waiting: only 0 of 1");
+    try (LiveConfig<Integer> first = program("h-1", canary)) {
+      awaitReason("h", "baking config/h/canary for PT1M");
+      assertThat(first.get()).isEqualTo(81);
+    }
+    try (LiveConfig<Integer> second = program("h-1", canary)) {
+      awaitReason("h", "h-1 restarted or disconnected during the bake");
+      second.awaitReady(Duration.ofSeconds(30));
+    }
+    Calls.await(store.rollouts().abort("h", "it crashes"));
+    assertThat(awaitEnd("h", Phase.ROLLED_BACK).reason()).isEqualTo("it crashes");
+    assertThat(text(all)).isEmpty();
+  }
+
+  private static void awaitReason(String name, String pattern) {
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .untilAsserted(
+            () -> assertThat(rollout(name).orElseThrow().reason()).containsPattern(pattern));
   }
 
   @Test

@@ -20,9 +20,11 @@ import java.util.Set;
  * }</pre>
  *
  * @param rings in rollout order
- * @param bake how long each ring must run the new body without interruption
+ * @param bake how long the required watchers must each run the new body without interruption. One
+ *     that restarts or reconnects starts over
  * @param deadline how long the required watchers can take to apply it. Time during which the store
- *     cannot report their progress does not count
+ *     cannot report their progress does not count. Bake time that is lost counts, up to a fifth of
+ *     the deadline each time
  * @param late what happens after the deadline
  * @param <T> the type of the rings' bodies
  */

@@ -22,9 +22,9 @@ import java.util.concurrent.CompletableFuture;
  * a {@link dev.stele.client.replica.Replica} of {@link dev.stele.client.Selector#key}, and {@code
  * stele replica run --key}.
  *
- * <p>The fact {@code rollout/NAME} holds a rollout's progress. Any caller that can write it
- * controls the rollout by setting its phase, as {@link #pause}, {@link #resume} and {@link #abort}
- * do. Thread-safe; no method blocks.
+ * <p>The fact {@code rollout/NAME} holds a rollout's progress, and its reason says what the rollout
+ * waits for. Any caller that can write it controls the rollout by setting its phase, as {@link
+ * #pause}, {@link #resume} and {@link #abort} do. Thread-safe; no method blocks.
  *
  * <p>A ring waits for a watcher that still refuses an earlier body, and has not reported on this
  * one.

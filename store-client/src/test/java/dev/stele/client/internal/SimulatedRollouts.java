@@ -2,6 +2,7 @@
 package dev.stele.client.internal;
 
 import com.google.protobuf.ByteString;
+import dev.stele.client.AppliedQuery;
 import dev.stele.client.AppliedReport;
 import dev.stele.client.Cluster;
 import dev.stele.client.FactKey;
@@ -60,6 +61,9 @@ final class SimulatedRollouts {
   /** Only one of a ring's two watchers applies a body that ends so. */
   private static final String ODD = " odd";
 
+  /** Watchers apply a body that ends so, crash, and are back before the next query. */
+  private static final String FATAL = " fatal";
+
   private final SimulatedStore store;
   private final Set<String> refusing = new HashSet<>();
 
@@ -69,7 +73,10 @@ final class SimulatedRollouts {
   private final List<String> violations;
   private final List<Watching> watchers = new ArrayList<>();
   private final Map<String, List<String>> plans = new HashMap<>();
-  private final Map<String, Yes> yeses = new HashMap<>();
+
+  /** By term and revision: since when it has heard nothing but yes from each watcher's stream. */
+  private final Map<String, Map<String, Long>> yeses = new HashMap<>();
+
   private final Set<String> baked = new HashSet<>();
   private int begun;
   private boolean calm;
@@ -84,6 +91,7 @@ final class SimulatedRollouts {
     private long lastRefused;
     private long evaluated = -1;
     private boolean away;
+    private long incarnation = 1;
 
     Watching(String name, String ring) {
       this.name = name;
@@ -91,6 +99,7 @@ final class SimulatedRollouts {
     }
 
     private void restart() {
+      incarnation++;
       applied = 0;
       refused = 0;
       lastRefused = 0;
@@ -112,6 +121,7 @@ final class SimulatedRollouts {
     private WatcherStanding standing(long revision, boolean oldNodes) {
       return WatcherStanding.newBuilder()
           .setName(name)
+          .setIncarnation(incarnation)
           .setApplied(applied)
           .setRefused(refused)
           // The text lets the checker know what an old node does not report.
@@ -122,9 +132,6 @@ final class SimulatedRollouts {
           .build();
     }
   }
-
-  /** For how long a term has heard nothing but yes. */
-  private record Yes(long sinceNanos, long lastNanos) {}
 
   SimulatedRollouts(SimulatedStore store, List<String> violations) {
     this.store = store;
@@ -144,8 +151,7 @@ final class SimulatedRollouts {
             Cluster.class,
             (proxy, method, arguments) -> {
               Object answer = SimulatedParts.onTo(client.cluster(), method, arguments);
-              long revision = ((dev.stele.client.AppliedQuery) arguments[0]).revision();
-              return heard(answer, token[0], revision, bug);
+              return heard(answer, token[0], (AppliedQuery) arguments[0], bug);
             });
     RolloutSteps steps = new RolloutSteps(cluster, life, life, step -> check(life, step));
     RolloutSteps.draft(parts.controller("rollouts"), "")
@@ -170,7 +176,8 @@ final class SimulatedRollouts {
 
   @SuppressWarnings("unchecked")
   private CompletableFuture<AppliedReport> heard(
-      Object answer, long token, long revision, Mutant bug) {
+      Object answer, long token, AppliedQuery query, Mutant bug) {
+    long revision = query.revision();
     return ((CompletableFuture<AppliedReport>) answer)
         .handle(
             (report, failure) -> {
@@ -179,7 +186,10 @@ final class SimulatedRollouts {
                 hearRefusals(ring, revision, report);
               }
               if (failure == null && report.applied()) {
-                hearYes(ring);
+                hearYes(ring, report, ((AppliedQuery.Count) query.need()).watchers());
+                if (bug == Mutant.RESTART_UNNOTICED) {
+                  return withoutIncarnations(report);
+                }
                 return bug == Mutant.EARLIER_REFUSAL_HIDES_THIS_ONE
                     ? withoutEarlierRefusals(report, revision)
                     : report;
@@ -217,12 +227,39 @@ final class SimulatedRollouts {
     return new AppliedReport(report.outcome(), heeded, report.unheardNodes(), report.info());
   }
 
-  private void hearYes(String ring) {
+  private static AppliedReport withoutIncarnations(AppliedReport report) {
+    List<AppliedReport.Watcher> same =
+        report.watchers().stream()
+            .map(
+                it ->
+                    new AppliedReport.Watcher(
+                        it.name(),
+                        it.state(),
+                        it.node(),
+                        1,
+                        it.applied(),
+                        it.refused(),
+                        it.refusal(),
+                        it.connected(),
+                        it.lastRefused(),
+                        it.lastRefusal()))
+            .toList();
+    return new AppliedReport(report.outcome(), same, report.unheardNodes(), report.info());
+  }
+
+  private void hearYes(String ring, AppliedReport report, int needed) {
     long now = store.time.nanoTime();
-    Yes yes = yeses.getOrDefault(ring, new Yes(now, now));
-    yeses.put(ring, new Yes(yes.sinceNanos(), now));
+    Map<String, Long> before = yeses.getOrDefault(ring, Map.of());
+    Map<String, Long> since = new HashMap<>();
+    for (AppliedReport.Watcher watcher : report.watchers()) {
+      if (watcher.state() == AppliedReport.State.APPLIED) {
+        String stream = watcher.name() + "#" + watcher.incarnation();
+        since.put(stream, before.getOrDefault(stream, now));
+      }
+    }
+    yeses.put(ring, since);
     // The steps look at their clock a little later.
-    if (now - yes.sinceNanos() >= BAKE.toNanos() / 2) {
+    if (since.values().stream().filter(at -> now - at >= BAKE.toNanos() / 2).count() >= needed) {
       baked.add(ring);
     }
   }
@@ -324,6 +361,9 @@ final class SimulatedRollouts {
     }
     watcher.away &= !calm;
     Fact fact = store.now().get(watcher.ring);
+    if (!calm && fact != null && fact.getBody().toStringUtf8().endsWith(FATAL)) {
+      watcher.restart();
+    }
     long version = fact == null ? 0 : fact.getModRevision();
     if (watcher.away || version == watcher.evaluated) {
       return;
@@ -366,7 +406,7 @@ final class SimulatedRollouts {
         .rollouts()
         .begin(
             name,
-            name + List.of(BAD, ODD, " good", " good").get(store.random.nextInt(4)),
+            name + List.of(BAD, ODD, FATAL, " good", " good").get(store.random.nextInt(5)),
             Plan.first(ring(first), 1 + store.random.nextInt(2))
                 .then(ring(second), 1)
                 .bake(BAKE)

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.rollout;
 
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
 /**
  * Measures how long the watchers of a ring have had the new body, and how long they have not, as
  * observed by one leader. Only time between two responses counts; time without responses counts as
- * neither.
+ * neither. Each watcher bakes on its own stream, and the ring has baked once enough of them have.
  */
 final class BakeClock {
   /** A longer gap between two responses means that the ring was not being observed. */
@@ -15,11 +19,19 @@ final class BakeClock {
   private final long epoch;
   private final long token;
   private final long revision;
+  private Map<String, Stream> streams = Map.of();
   private WatcherHealth last = WatcherHealth.NOTHING;
   private long lastNanos;
   private long bakedNanos;
   private long lateNanos;
   private long checkingNanos;
+
+  /**
+   * A watcher's connection.
+   *
+   * @param behindNanos how much less it has baked than the ring; negative if more
+   */
+  private record Stream(long incarnation, long behindNanos) {}
 
   /** What is known of the watchers and their health. */
   enum WatcherHealth {
@@ -54,6 +66,43 @@ final class BakeClock {
   }
 
   /**
+   * Records which watchers have the body. Call it before {@link #hear}. A poll can miss a restart,
+   * but then sees another incarnation.
+   *
+   * @param applied their incarnations, by name
+   * @param maxPenaltyNanos the bake time that is lost counts as late, up to this much
+   * @return a watcher whose restart or absence has set the bake back
+   */
+  Optional<String> see(
+      Map<String, Long> applied, int needed, long askedNanos, long maxPenaltyNanos) {
+    long baked = bakedAt(askedNanos);
+    Map<String, Stream> now = new TreeMap<>();
+    applied.forEach(
+        (name, incarnation) -> {
+          Stream known = streams.get(name);
+          boolean same = known != null && known.incarnation() == incarnation;
+          now.put(name, same ? known : new Stream(incarnation, baked));
+        });
+    long lost =
+        now.values().stream()
+            .mapToLong(Stream::behindNanos)
+            .sorted()
+            .skip(needed - 1L)
+            .findFirst()
+            .orElse(baked);
+    Optional<String> gone =
+        streams.entrySet().stream()
+            .filter(known -> !known.getValue().equals(now.get(known.getKey())))
+            .min(Comparator.comparingLong(known -> known.getValue().behindNanos()))
+            .map(Map.Entry::getKey);
+    now.replaceAll((name, it) -> new Stream(it.incarnation(), it.behindNanos() - lost));
+    streams = now;
+    bakedNanos -= lost;
+    lateNanos += Math.min(lost, maxPenaltyNanos);
+    return lost > 0 ? gone : Optional.empty();
+  }
+
+  /**
    * Records a response.
    *
    * @param askedNanos when the query was sent. The response says nothing about the time since,
@@ -70,6 +119,7 @@ final class BakeClock {
       case NOT_YET -> {
         // The bake time must be continuous. A flapping ring eventually counts as late.
         bakedNanos = 0;
+        streams = Map.of();
         lateNanos += checkingNanos + since;
         checkingNanos = 0;
       }

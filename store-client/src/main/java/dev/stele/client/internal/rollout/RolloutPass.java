@@ -106,12 +106,29 @@ final class RolloutPass {
     if (standing != ring.revision()) {
       return Optional.of(taken(ring, standing));
     }
-    Rollout status = status(Phase.PROGRESSING, "");
-    if (status.equals(rollout().body())) {
+    if (status(Phase.PROGRESSING, reason()).equals(rollout().body()) && !reason().isEmpty()) {
       return Optional.empty();
     }
-    pass.put(pass.key(), status);
+    explain(waitingForWatchers());
     return Optional.of(Next.done());
+  }
+
+  /** The reason in the rollout's status. */
+  String reason() {
+    return rollout().body().reason();
+  }
+
+  private String waitingForWatchers() {
+    return "waiting for "
+        + ring().watchers()
+        + " of the watchers of "
+        + ring().key()
+        + " to apply it";
+  }
+
+  /** Says in the rollout's status what it waits for. */
+  void explain(String waitingFor) throws InterruptedException {
+    pass.put(pass.key(), status(Phase.PROGRESSING, waitingFor));
   }
 
   /** Moves on after the current ring is done. */
@@ -205,7 +222,7 @@ final class RolloutPass {
 
   private Next end(Phase phase) throws InterruptedException {
     List<Operation> writes = new ArrayList<>();
-    writes.add(Operation.put(pass.key(), status(phase, rollout().body().reason())));
+    writes.add(Operation.put(pass.key(), status(phase, phase == Phase.SUCCEEDED ? "" : reason())));
     return release(writes);
   }
 

@@ -12,6 +12,7 @@ import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Reconciler;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.background.ApplicationCode;
@@ -31,6 +32,7 @@ import dev.stele.client.rollout.Plan;
 import dev.stele.client.rollout.Plan.Late;
 import dev.stele.client.rollout.Plan.Ring;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -52,6 +54,17 @@ public final class RolloutSteps implements Reconciler<Rollout> {
 
   private static final Duration SHORTEST_PAUSE = Duration.ofMillis(10);
 
+  /** The least time between two writes of a changed reason. Each wakes the rollout. */
+  private static final Duration EXPLAIN_PAUSE = Duration.ofSeconds(3);
+
+  /**
+   * A bake that starts over uses at most one of this many parts of the deadline. So a crash loop
+   * reaches the deadline, and the restart of a node late in a long bake does not.
+   */
+  private static final int DEADLINE_PARTS = 5;
+
+  private static final String QUERY = "query its watchers";
+
   /** The number of concurrent reconciliations. Each may wait for the store for {@link #HOLD}. */
   private static final int WORKERS = 100;
 
@@ -70,6 +83,11 @@ public final class RolloutSteps implements Reconciler<Rollout> {
 
     /** Kept in case the write that fails the rollout does not get through. */
     private volatile @Nullable String refusal;
+
+    /** Why the bake last started over; empty if it has not. */
+    private volatile String setback = "";
+
+    private volatile @Nullable Long explainedNanos;
 
     Turn(BakeClock clock, BackgroundSteps steps) {
       this.clock = clock;
@@ -169,14 +187,16 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       return steps.fail(refusal);
     }
     long askedNanos = time.nanoTime();
-    Answer answer = ask(steps.ring(), steps.revision());
+    Answer answer = ask(turn, steps.ring(), steps.revision());
     long answeredNanos = time.nanoTime();
+    boolean setBack = setsBack(turn, steps, answer, askedNanos);
     HealthProbe running = turn.probe;
+    if (running != null && (setBack || answer.heard() != WatcherHealth.YES)) {
+      running.outdate();
+    }
     if (answer.heard() == WatcherHealth.YES) {
       boolean baked = turn.clock.bakedAt(askedNanos) >= plan.bake().toNanos();
       answer = check(turn, new Step(name, steps.ring().key(), steps.revision()), baked);
-    } else if (running != null) {
-      running.outdate();
     }
     if (answer.ending() == Ending.REFUSED) {
       refusal = ApplicationCode.text(answer.why());
@@ -187,12 +207,16 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     if (answer.ending() == Ending.DONE) {
       return steps.next();
     }
-    if (answer.heard() != WatcherHealth.YES
+    if ((setBack || answer.heard() != WatcherHealth.YES)
         && turn.clock.lateNanos() >= plan.deadline().toNanos()) {
       forget(name);
-      String why = ApplicationCode.text(answer.why()) + ", after " + plan.deadline();
+      String why =
+          ApplicationCode.text(setBack ? turn.setback : answer.why())
+              + ", after "
+              + plan.deadline();
       return plan.late() == Late.PAUSE ? steps.pause(why) : steps.fail(why);
     }
+    explain(turn, steps, answer);
     long pause = PAUSE.toNanos() - (time.nanoTime() - askedNanos);
     if (answer.heard() == WatcherHealth.YES) {
       pause = Math.min(pause, plan.bake().toNanos() - turn.clock.bakedAt(time.nanoTime()));
@@ -201,6 +225,40 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     return new Next(
         Optional.of(Duration.ofNanos(Math.max(SHORTEST_PAUSE.toNanos(), pause))),
         turn.steps.problems().stream().findFirst().map(Problem::toString));
+  }
+
+  /** Whether a watcher that the bake depends on has restarted or gone. */
+  private static boolean setsBack(Turn turn, RolloutPass steps, Answer answer, long askedNanos) {
+    if (answer.heard() == WatcherHealth.NOTHING) {
+      return false;
+    }
+    long penalty = steps.plan().deadline().toNanos() / DEADLINE_PARTS;
+    Optional<String> gone =
+        turn.clock.see(answer.applied(), steps.ring().watchers(), askedNanos, penalty);
+    gone.ifPresent(name -> turn.setback = name + " restarted or disconnected during the bake");
+    return gone.isPresent();
+  }
+
+  /** Writes what the rollout waits for into its status. */
+  private void explain(Turn turn, RolloutPass steps, Answer answer) throws InterruptedException {
+    boolean baking =
+        answer.heard() == WatcherHealth.YES
+            || (answer.heard() == WatcherHealth.CHECKING
+                && turn.clock.bakedNanos() < steps.plan().bake().toNanos()
+                && turn.steps.problems().isEmpty());
+    String wait =
+        baking
+            ? "baking " + steps.ring().key() + " for " + steps.plan().bake()
+            : "waiting: " + answer.why();
+    String reason =
+        ApplicationCode.text(wait + (turn.setback.isEmpty() ? "" : "; " + turn.setback));
+    Long before = turn.explainedNanos;
+    long now = time.nanoTime();
+    if (!reason.equals(steps.reason())
+        && (before == null || now - before >= EXPLAIN_PAUSE.toNanos())) {
+      turn.explainedNanos = now;
+      steps.explain(reason);
+    }
   }
 
   /** Whether an answer ends the turn of a ring. */
@@ -216,8 +274,13 @@ public final class RolloutSteps implements Reconciler<Rollout> {
    * The observed state of a ring.
    *
    * @param why the reason if it is not YES
+   * @param applied the incarnations of the watchers that have the body, by name
    */
-  private record Answer(WatcherHealth heard, Ending ending, String why) {
+  private record Answer(WatcherHealth heard, Ending ending, String why, Map<String, Long> applied) {
+    Answer(WatcherHealth heard, Ending ending, String why) {
+      this(heard, ending, why, Map.of());
+    }
+
     static Answer of(WatcherHealth heard, String why) {
       return new Answer(heard, Ending.NONE, why);
     }
@@ -227,7 +290,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     }
   }
 
-  private Answer ask(Ring<byte[]> ring, long revision) throws InterruptedException {
+  private Answer ask(Turn turn, Ring<byte[]> ring, long revision) throws InterruptedException {
     AppliedReport report;
     try {
       report =
@@ -237,10 +300,13 @@ public final class RolloutSteps implements Reconciler<Rollout> {
                       .selector(Selector.key(ring.key()))
                       .count(ring.watchers())
                       .timeout(HOLD)));
-    } catch (UnavailableException | LimitExceededException silence) {
-      return Answer.of(WatcherHealth.NOTHING, silence.getMessage());
+    } catch (UnavailableException | LimitExceededException | ForbiddenException silence) {
+      turn.steps.failed(QUERY, silence);
+      return Answer.of(WatcherHealth.NOTHING, "cannot " + QUERY + ": " + silence.getMessage());
     }
+    turn.steps.succeeded(QUERY);
     boolean undecided = false;
+    Map<String, Long> applied = new HashMap<>();
     for (Watcher watcher : report.watchers()) {
       if (watcher.lastRefused() >= revision && watcher.applied() < revision) {
         return Answer.no(watcher.name() + " refuses " + ring.key() + ": " + watcher.lastRefusal());
@@ -248,12 +314,15 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       // The watcher refused an earlier body. Either it has not seen this one yet, or its node runs
       // a release that reports only the earliest refusal. Neither counts as applied.
       undecided |= watcher.state() == AppliedReport.State.REFUSED;
+      if (watcher.state() == AppliedReport.State.APPLIED) {
+        applied.put(watcher.name(), watcher.incarnation());
+      }
     }
     return switch (report.outcome()) {
       case APPLIED, LAGGING, REFUSED ->
           report.applied() && !undecided
-              ? Answer.of(WatcherHealth.YES, "")
-              : Answer.of(WatcherHealth.NOT_YET, tooFew(ring, report));
+              ? new Answer(WatcherHealth.YES, Ending.NONE, "", applied)
+              : new Answer(WatcherHealth.NOT_YET, Ending.NONE, tooFew(ring, report), applied);
       case INCOMPLETE ->
           Answer.of(
               WatcherHealth.NOTHING, "could not query " + String.join(", ", report.unheardNodes()));

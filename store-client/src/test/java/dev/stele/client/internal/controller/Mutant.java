@@ -34,6 +34,8 @@ public enum Mutant {
   NO_REPORT_FOR_A_YES,
   /** A rollout ignores a watcher whose earliest open refusal is older than the ring's body. */
   EARLIER_REFUSAL_HIDES_THIS_ONE,
+  /** A rollout ignores that a watcher has restarted between two queries. */
+  RESTART_UNNOTICED,
   /** A controller leads whatever the state of its cache. */
   LEADS_WITHOUT_CACHE,
   /** The retirement of a finished item is tried only once. */

@@ -4,6 +4,8 @@ package dev.stele.client.internal.rollout;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.client.internal.rollout.BakeClock.WatcherHealth;
+import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Silence neither bakes nor is late. */
@@ -14,6 +16,42 @@ final class BakeClockTest {
 
   private void hear(WatcherHealth heard, int second) {
     clock.hear(heard, second * SECOND, second * SECOND);
+  }
+
+  private Optional<String> see(int second, int needed, Map<String, Long> applied) {
+    Optional<String> gone = clock.see(applied, needed, second * SECOND, 4 * SECOND);
+    hear(applied.size() >= needed ? WatcherHealth.YES : WatcherHealth.NOT_YET, second);
+    return gone;
+  }
+
+  @Test
+  void aRestartBetweenTwoQueriesRestartsTheBakeAndCountsAsLate() {
+    see(100, 1, Map.of("a", 1L));
+    assertThat(see(103, 1, Map.of("a", 2L))).contains("a");
+    assertThat(clock.bakedNanos()).isZero();
+    assertThat(clock.lateNanos()).isEqualTo(3 * SECOND);
+    assertThat(see(110, 1, Map.of("a", 2L))).isEmpty();
+    assertThat(clock.bakedNanos()).isEqualTo(7 * SECOND);
+    hear(WatcherHealth.NOTHING, 111);
+    assertThat(see(112, 1, Map.of("a", 3L))).contains("a");
+    assertThat(clock.bakedNanos()).isZero();
+    assertThat(clock.lateNanos()).as("the penalty is limited").isEqualTo(7 * SECOND);
+  }
+
+  @Test
+  void watchersCannotAddUpTheirBakeTimes() {
+    see(100, 1, Map.of("a", 1L));
+    see(105, 1, Map.of("a", 1L, "b", 1L));
+    assertThat(see(107, 1, Map.of("b", 1L))).contains("a");
+    assertThat(clock.bakedNanos()).isEqualTo(2 * SECOND);
+  }
+
+  @Test
+  void aWatcherThatIsNotNeededMayRestart() {
+    see(100, 2, Map.of("a", 1L, "b", 1L, "c", 1L));
+    assertThat(see(105, 2, Map.of("a", 1L, "b", 1L, "c", 2L))).isEmpty();
+    assertThat(clock.bakedNanos()).isEqualTo(5 * SECOND);
+    assertThat(clock.lateNanos()).isZero();
   }
 
   @Test
