@@ -34,11 +34,32 @@ public interface Claims {
    * large collection is added in several transactions. If one fails, the earlier ones remain, and
    * it is safe to call this again.
    *
+   * <p>An item that workers have {@linkplain
+   * dev.stele.client.controller.WorkersBuilder#keepFinished removed} counts as new. New items start
+   * at the highest claim epoch that was removed from the pool, so an item's epoch does not fall.
+   *
    * @param items without the pool's name; not empty and without a slash
    * @return the number of new items
    * @throws IllegalArgumentException if an item is invalid
    */
   CompletableFuture<Integer> add(String pool, Collection<String> items);
+
+  /**
+   * Makes all items that workers have given up idle again, and deletes their failure records. They
+   * keep their claim epochs. Many items take several transactions; if one fails, it is safe to call
+   * this again. Fails with {@link dev.stele.client.error.NotFoundException} if there is no such
+   * pool.
+   *
+   * @return the items that will run again, in key order
+   */
+  default CompletableFuture<List<String>> retry(String pool) {
+    return CompletableFuture.failedFuture(new UnsupportedOperationException("retry"));
+  }
+
+  /** Like {@link #retry(String)}, but only for these items. It skips those not given up. */
+  default CompletableFuture<List<String>> retry(String pool, Collection<String> items) {
+    return CompletableFuture.failedFuture(new UnsupportedOperationException("retry"));
+  }
 
   /**
    * Takes the first idle claim of a pool and watches it. Fails with

@@ -5,8 +5,8 @@ package dev.stele.client.controller;
 @FunctionalInterface
 public interface Worker {
   /**
-   * Processes one item. Returning marks the item as permanently done. After an exception, this
-   * process retries with exponential backoff from 50 ms, until its attempts are exhausted.
+   * Processes one item. Returning marks the item as done. After an exception, this process retries
+   * with exponential backoff: see {@link WorkersBuilder#retryFor}.
    *
    * <p>It is called concurrently, each time with a different item. The thread is interrupted when
    * the item is lost or the workers are closed.

@@ -11,7 +11,7 @@ import java.util.List;
  *
  * <pre>{@code
  * store.claims().define("thumbnails", Pool.listed()).join();
- * Workers workers = store.workers("thumbnails").concurrency(5).attempts(3)
+ * Workers workers = store.workers("thumbnails").concurrency(5).keepFinished(Duration.ofHours(1))
  *     .start(job -> bucket.write(job.item(), render(job.item()), job.epoch()));
  * store.claims().add("thumbnails", List.of("a.png", "b.png")).join();
  * }</pre>
@@ -37,6 +37,15 @@ public interface Workers extends AutoCloseable {
   }
 
   /**
+   * What the workers wait for now, human-readable: their lease, an idle item, the pool's limits,
+   * and for up to {@link Problem#MAX_LISTED} items the job, its backoff, a thread or the store. A
+   * wait is not a failure; {@link #status} lists those.
+   */
+  default List<String> waitingFor() {
+    throw new UnsupportedOperationException("waitingFor");
+  }
+
+  /**
    * Stops taking items, waits up to 30 s for the running jobs, then interrupts them and releases
    * their items. If a job ignores its interrupt, the lease is no longer renewed, and the item goes
    * to another process when the lease expires.
@@ -51,9 +60,11 @@ public interface Workers extends AutoCloseable {
    * The status of workers.
    *
    * @param lease LEADING while this process has the lease under which it takes items
-   * @param running items that this process owns, including finished ones that are not retired yet
+   * @param running items that this process owns, including those in backoff, and finished ones that
+   *     are not retired yet
    * @param givenUp items that this process has abandoned since it started
-   * @param problems background steps that are failing now
+   * @param problems background steps and jobs that are failing now. Three items that were given up
+   *     in a row are a problem for a minute, or until a job succeeds
    */
   record WorkersStatus(ElectorStatus lease, int running, long givenUp, List<Problem> problems) {
     public WorkersStatus {

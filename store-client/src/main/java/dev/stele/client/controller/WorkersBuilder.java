@@ -6,8 +6,11 @@ import java.util.concurrent.Executor;
 
 /** Configures and starts {@link Workers}. Not thread-safe. */
 public interface WorkersBuilder {
-  /** The default number of {@link #attempts}. */
+  /** A job gets at least this many attempts, unless {@link #attempts} allows fewer. */
   int DEFAULT_ATTEMPTS = 3;
+
+  /** The default of {@link #retryFor}. */
+  Duration DEFAULT_RETRY_PERIOD = Duration.ofSeconds(90);
 
   /**
    * An item that has lost this many owners since it was added or revived is abandoned, because it
@@ -28,12 +31,50 @@ public interface WorkersBuilder {
   WorkersBuilder concurrency(int atOnce);
 
   /**
-   * Sets the number of attempts in one process after which an item is abandoned; 3 by default. The
-   * item is retired, and the fact {@code control/failed/POOL/ITEM} records the cause.
+   * Sets how long a failing job is retried; 90 s by default. Choose more than the longest outage of
+   * what the jobs call. If an attempt that starts after this time fails too, the item is given up:
+   * it is retired, and the fact {@code control/failed/POOL/ITEM} records the cause. See {@link
+   * dev.stele.client.Claims#retry(String)}.
+   *
+   * @throws IllegalArgumentException if it is negative
+   */
+  default WorkersBuilder retryFor(Duration period) {
+    throw new UnsupportedOperationException("retryFor");
+  }
+
+  /**
+   * Gives an item up after this many attempts in one process, however little time they took: with
+   * the default backoff, three take 150 ms. This replaces the default of {@link #retryFor}. If both
+   * are set, the first limit that is reached applies.
    *
    * @throws IllegalArgumentException if it is less than 1
    */
   WorkersBuilder attempts(int most);
+
+  /**
+   * Sets the delay between attempts, which doubles from {@code first} up to {@code max}, less
+   * random jitter of up to 20%. The default is 50 ms to 10 s, or to 5 min with {@link #attempts}.
+   * During a delay of more than 100 ms, the item does not count against the {@link #concurrency}.
+   *
+   * @throws IllegalArgumentException if {@code first} is less than 1 ms or more than {@code max}
+   */
+  default WorkersBuilder backoff(Duration first, Duration max) {
+    throw new UnsupportedOperationException("backoff");
+  }
+
+  /**
+   * Removes finished items after this time, in a pool of listed items. Until then, adding an item
+   * again has no effect; afterwards it runs again, at a higher claim epoch. Items that were given
+   * up are never removed.
+   *
+   * <p>With or without this option, the oldest finished items are removed when the kind {@code
+   * claim} has used 90% of its quota.
+   *
+   * @throws IllegalArgumentException if it is negative
+   */
+  default WorkersBuilder keepFinished(Duration time) {
+    throw new UnsupportedOperationException("keepFinished");
+  }
 
   /**
    * Sets how long a killed process keeps its items: see {@link ElectorBuilder#ttl}.

@@ -11,6 +11,7 @@ import dev.stele.client.internal.controller.SimulatedParts;
 import dev.stele.client.internal.controller.WorkThreads;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.Kinds;
+import dev.stele.client.kind.Pool;
 import dev.stele.proto.v1.Change;
 import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.Fact;
@@ -30,6 +31,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -39,6 +41,7 @@ import org.jspecify.annotations.Nullable;
 /** A pool of items in a {@link SimulatedStore}, the workers that do them, and their promises. */
 final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
   private static final String PREFIX = "claim/jobs/";
+  private static final String FLOOR = PREFIX + "_removed/epoch";
   private static final int CONCURRENCY = 2;
   private static final int ATTEMPTS = 2;
 
@@ -65,7 +68,9 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
 
   /** Adds an item. Each fifth always fails, and each third was finished and revived often. */
   void add() {
-    added++;
+    if (added++ == 0) {
+      store.write("pool/jobs", ByteString.copyFrom(Kinds.POOL.codec().encode(Pool.listed())));
+    }
     Claim idle = new Claim("", added % 3 == 0 ? WorkersBuilder.MAX_OWNERS : 0, Claim.State.IDLE);
     write(PREFIX + added + (added % 5 == 0 ? "-broken" : ""), idle, null);
   }
@@ -125,11 +130,11 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
   /** Starts workers in a process. */
   Workers start(SimulatedProcess life, SimulatedParts parts) {
     Set<String> running = new HashSet<>();
-    return parts
-        .on(rejecting(life))
-        .workers("jobs")
+    WorkersBuilder builder = parts.on(rejecting(life)).workers("jobs");
+    return (store.random.nextInt(4) == 0 ? builder.keepFinished(Duration.ZERO) : builder)
         .concurrency(CONCURRENCY)
         .attempts(ATTEMPTS)
+        .backoff(Duration.ofMillis(120), Duration.ofSeconds(1)) // some free their slot
         .ttl(TTL)
         .start(
             job -> {
@@ -167,6 +172,7 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
   private List<Fact> facts() {
     return store.now().values().stream()
         .filter(fact -> fact.getKey().toStringUtf8().startsWith(PREFIX))
+        .filter(fact -> !fact.getKey().toStringUtf8().equals(FLOOR))
         .toList();
   }
 
@@ -186,6 +192,27 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
       String grant = fact.getKey().toStringUtf8() + "@" + claim(fact).epoch();
       if (fact.getLease().getName().equals(lease) && doneAtEpoch.contains(grant)) {
         violations.add("workers: " + grant + " is finished, and given back to be done again");
+      }
+    }
+  }
+
+  /** A transaction is about to write: only finished items go, and their epochs are remembered. */
+  void checkRemoval(Map<String, Optional<ByteString>> writes) {
+    Fact stored = store.now().get(FLOOR);
+    long before = stored == null ? 0 : claim(stored).epoch();
+    long floor =
+        writes
+            .getOrDefault(FLOOR, Optional.empty())
+            .map(body -> Kinds.CLAIM.codec().decode(body.toByteArray()).epoch())
+            .orElse(before);
+    for (Fact fact : facts()) {
+      String key = fact.getKey().toStringUtf8();
+      Claim claim = claim(fact);
+      boolean finished =
+          claim.state() == Claim.State.RETIRED && done.contains(key.substring(PREFIX.length()));
+      if (Optional.empty().equals(writes.get(key))
+          && (!finished || floor < Math.max(before, claim.epoch()))) {
+        violations.add("workers: " + key + " is removed as " + claim + ", with the floor " + floor);
       }
     }
   }

@@ -17,6 +17,8 @@ import dev.stele.proto.v1.HelloResponse;
 import dev.stele.proto.v1.HistoryRequest;
 import dev.stele.proto.v1.HistoryResponse;
 import dev.stele.proto.v1.LeaseRef;
+import dev.stele.proto.v1.ListRequest;
+import dev.stele.proto.v1.ListResponse;
 import dev.stele.proto.v1.Operation;
 import dev.stele.proto.v1.OperationResult;
 import dev.stele.proto.v1.PutRequest;
@@ -343,6 +345,7 @@ final class SimulatedStore {
     }
     if (succeeded) {
       rollouts.check(request);
+      pool.checkRemoval(writes);
     }
     long revision = write(writes);
     return answer.setHeader(header(LEADER, revision)).setRevision(revision).build();
@@ -363,6 +366,26 @@ final class SimulatedStore {
     @Override
     public void txn(TxnRequest request, StreamObserver<TxnResponse> observer) {
       write(observer, request.getHeader(), Right.WRITE, () -> SimulatedStore.this.txn(request));
+    }
+
+    @Override
+    public void list(ListRequest request, StreamObserver<ListResponse> observer) {
+      StatusRuntimeException refusal = refusal(request.getHeader(), Right.READ);
+      if (refusal != null) {
+        observer.onError(refusal);
+        return;
+      }
+      long revision = SimulatedStore.this.revision();
+      observer.onNext(
+          ListResponse.newBuilder()
+              .setHeader(header(LEADER, revision))
+              .setRevision(revision)
+              .addAllFacts(
+                  now().values().stream()
+                      .filter(fact -> fact.getKey().startsWith(request.getPrefix()))
+                      .toList())
+              .build());
+      observer.onCompleted();
     }
 
     @Override

@@ -12,6 +12,7 @@ import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.client.internal.controller.Mutant;
 import dev.stele.client.internal.controller.SimulatedParts;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -63,6 +64,102 @@ final class WorkersRecoveryTest {
 
   private void note(Job job) {
     ran.add(job.item() + "." + job.attempt());
+  }
+
+  private void addUpTo(int items) {
+    for (int i = 1; i < items; i++) {
+      store.pool.add();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 1, 0", "100, 5, 0", "100, 1, 0", "30, 5, 40"})
+  void aMinuteInWhichEveryJobFailsGivesUpNone(int items, int concurrency, int timeoutSeconds) {
+    addUpTo(items);
+    long upNanos = cluster.time.nanoTime() + 60_000_000_000L;
+    Workers workers =
+        draft()
+            .concurrency(concurrency)
+            .start(
+                job -> {
+                  if (cluster.time.nanoTime() - upNanos < 0) {
+                    if (timeoutSeconds > 0) {
+                      life.take(timeoutSeconds * 1_000_000_000L);
+                    }
+                    throw new IOException("connection refused");
+                  }
+                  ran.add(job.item());
+                });
+    if (timeoutSeconds == 0) {
+      passSeconds(59);
+      assertThat(workers.status().healthy()).isFalse();
+      assertThat(workers.status().problems().get(0).toString())
+          .contains("cannot finish item 1", "connection refused");
+      assertThat(workers.running()).as("the rest is left to other processes").isLessThan(60);
+    }
+    passSeconds(timeoutSeconds == 0 ? 15 : 30);
+    assertThat(workers.status().givenUp()).isZero();
+    assertThat(ran).hasSize(items).doesNotHaveDuplicates();
+    assertThat(workers.status().healthy()).isTrue();
+  }
+
+  @Test
+  void aBadJobIsGivenUpWithoutHoldingBackTheRest() {
+    addUpTo(10);
+    Workers workers =
+        draft()
+            .start(
+                job -> {
+                  if (job.item().equals("1")) {
+                    throw new IOException("no picture");
+                  }
+                  note(job);
+                });
+    passSeconds(2);
+    assertThat(ran).hasSize(9);
+    assertThat(workers.waitingFor())
+        .hasSize(2)
+        .contains("an idle item")
+        .anyMatch(wait -> wait.matches("the backoff before attempt \\d of item 1, for 0 s|.* 1 s"));
+    passSeconds(85);
+    assertThat(workers.status().givenUp()).isZero();
+    passSeconds(15);
+    assertThat(workers.status().givenUp()).isEqualTo(1);
+    assertThat(store.pool.open()).noneMatch(item -> item.startsWith("item 1 "));
+    assertThat(workers.status().healthy()).isTrue();
+  }
+
+  @Test
+  void theBackoffAndTheRetryPeriodAreConfigurable() {
+    long begin = cluster.time.nanoTime();
+    List<Long> starts = new ArrayList<>();
+    Workers workers =
+        draft()
+            .backoff(Duration.ofSeconds(2), Duration.ofSeconds(4))
+            .retryFor(Duration.ofSeconds(7))
+            .start(
+                job -> {
+                  starts.add((cluster.time.nanoTime() - begin) / 1_000_000);
+                  throw new IOException("down");
+                });
+    passSeconds(15);
+    assertThat(starts).hasSize(4);
+    assertThat(starts.get(1) - starts.get(0)).isBetween(1_600L, 2_100L);
+    assertThat(starts.get(3) - starts.get(2)).isBetween(3_200L, 4_100L);
+    assertThat(workers.status().givenUp()).isEqualTo(1);
+  }
+
+  @Test
+  void workersThatGiveUpEveryItemAreNotHealthy() {
+    addUpTo(5);
+    Workers workers = draft().attempts(1).start(job -> Misbehavior.fail(random));
+    passSeconds(5);
+    assertThat(workers.status().givenUp()).isEqualTo(5);
+    assertThat(workers.status().problems())
+        .extracting(Problem::step)
+        .containsExactly("finish any item");
+    passSeconds(60);
+    assertThat(workers.status().healthy()).isTrue();
   }
 
   @Test

@@ -96,6 +96,7 @@ final class WorkersTest {
   void failingItemIsKeptDuringBackoffThenGivenUp() {
     try (Workers workers =
         draft()
+            .attempts(3)
             .start(
                 job -> {
                   tried.add(job.item() + "." + job.attempt());

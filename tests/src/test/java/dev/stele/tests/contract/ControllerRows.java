@@ -166,12 +166,14 @@ final class ControllerRows {
           until(() -> value(r.stored(r.key("item" + i))) > 0);
         };
     WorkersBuilder builder = r.store.workers(r.name).concurrency(64).attempts(9).ttl(TTL);
+    builder.retryFor(FOREVER).backoff(Duration.ofMillis(50), TTL).keepFinished(FOREVER);
     try (Workers workers = builder.executor(THREAD_PER_TASK).start(worker)) {
       r.started(workers::status);
       process.run(-1);
       r.running();
       r.together(process);
       until(() -> workers.running() == 0 && workers.status().healthy());
+      until(() -> workers.waitingFor().equals(List.of("an idle item")));
     }
   }
 

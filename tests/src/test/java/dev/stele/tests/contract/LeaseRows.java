@@ -142,6 +142,8 @@ final class LeaseRows {
     LeaseRef lease = await(r.witness.leases().grant(r.name, LASTING)).lease();
     await(claims.define(r.name, Pool.listed()));
     assertThat(await(claims.add(r.name, List.of("a")))).isOne();
+    assertThat(await(claims.retry(r.name))).isEmpty();
+    assertThat(await(claims.retry(r.name, List.of("a")))).isEmpty();
     ClaimGrant first = await(claims.next(r.name, lease));
     await(claims.drain(first.key(), first.epoch(), FOREVER));
     await(claims.release(first.key(), first.epoch(), lease, false));

@@ -21,6 +21,7 @@ import picocli.CommandLine.Command;
       ClaimTakeoverCommand.class,
       ClaimDrainCommand.class,
       ClaimReleaseCommand.class,
+      ClaimRetryCommand.class,
       ClaimListCommand.class
     })
 public final class ClaimCommand {}

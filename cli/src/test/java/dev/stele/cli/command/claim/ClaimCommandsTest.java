@@ -46,6 +46,19 @@ final class ClaimCommandsTest {
   }
 
   @Test
+  void retryNeedsItemsOrAllAndFailsForAnItemThatWasNotGivenUp() {
+    assertThat(cli.run("claim", "retry", "jobs").err()).contains("--all");
+    assertThat(cli.run("claim", "retry", "jobs", "a", "--all").code()).isEqualTo(2);
+    cli.store.answer(List.of("a", "b"));
+    assertThat(cli.run("claim", "retry", "jobs", "--all"))
+        .isEqualTo(new Result(0, "2 retried\n", ""));
+    cli.store.answer(List.of("a"));
+    Result partly = cli.run("claim", "retry", "jobs", "a", "b");
+    assertThat(partly.code()).isNotZero();
+    assertThat(partly.err()).contains("1 retried; not given up: b");
+  }
+
+  @Test
   void reportsAPoolWithoutIdleClaims() {
     cli.store.fail(new PoolExhaustedException("none is idle", "pool", Duration.ofSeconds(1)));
     Result result = cli.run("claim", "next", "shards", "--lease", "member/a:41");

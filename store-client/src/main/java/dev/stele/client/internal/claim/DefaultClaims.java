@@ -5,7 +5,6 @@ import dev.stele.client.ClaimGrant;
 import dev.stele.client.ClaimHandle;
 import dev.stele.client.Claims;
 import dev.stele.client.Compare;
-import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
@@ -15,10 +14,12 @@ import dev.stele.client.LeaseRef;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Operation;
 import dev.stele.client.PutOptions;
-import dev.stele.client.TxnResult;
+import dev.stele.client.Txn;
 import dev.stele.client.Written;
-import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.FencedException;
+import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.NotFoundException;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.PendingGrants;
 import dev.stele.client.internal.call.RpcClient;
@@ -34,10 +35,12 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** The claims of a client. Thread-safe. */
@@ -68,6 +71,27 @@ public final class DefaultClaims implements Claims, AutoCloseable {
   @Override
   public CompletableFuture<Integer> add(String pool, Collection<String> items) {
     return new BulkAdd(facts, Names.text("the pool name", pool), items).start();
+  }
+
+  @Override
+  public CompletableFuture<List<String>> retry(String pool) {
+    return retryIf(pool, item -> true);
+  }
+
+  @Override
+  public CompletableFuture<List<String>> retry(String pool, Collection<String> items) {
+    return retryIf(pool, Set.copyOf(Objects.requireNonNull(items, "items"))::contains);
+  }
+
+  private CompletableFuture<List<String>> retryIf(String pool, Predicate<String> selected) {
+    return facts
+        .get(Keys.pool(Names.text("the pool name", pool)))
+        .thenCompose(
+            got ->
+                got.fact().isPresent()
+                    ? new FailedItems(facts, pool).retry(selected)
+                    : ClientFuture.failed(
+                        new NotFoundException("there is no pool " + pool, "pool")));
   }
 
   @Override
@@ -155,11 +179,12 @@ public final class DefaultClaims implements Claims, AutoCloseable {
    * one of them exists already, the items of that transaction are added one by one.
    */
   static final class BulkAdd {
-    /** How many conditions and operations a transaction can have. Fixed by the protocol. */
-    static final int CHUNK = 128;
+    /** A transaction can have 128 conditions, and one is for the {@link EpochFloor}. */
+    static final int CHUNK = 127;
 
     private final Facts facts;
     private final List<FactKey<Claim>> keys = new ArrayList<>();
+    private volatile EpochFloor floor;
 
     /**
      * Checks the items.
@@ -169,6 +194,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
      */
     BulkAdd(Facts facts, String pool, Collection<String> items) {
       this.facts = facts;
+      this.floor = EpochFloor.none(pool);
       Set<String> once = new LinkedHashSet<>(items);
       for (String item : once) {
         if (item.isEmpty() || item.indexOf('/') >= 0) {
@@ -184,48 +210,51 @@ public final class DefaultClaims implements Claims, AutoCloseable {
       CompletableFuture<Integer> added = ClientFuture.completed(0);
       for (int from = 0; from < keys.size(); from += CHUNK) {
         List<FactKey<Claim>> chunk = keys.subList(from, Math.min(from + CHUNK, keys.size()));
-        added = added.thenCompose(soFar -> together(chunk).thenApply(more -> soFar + more));
+        added = added.thenCompose(soFar -> add(chunk).thenApply(more -> soFar + more));
       }
       return added;
     }
 
-    private CompletableFuture<Integer> together(List<FactKey<Claim>> chunk) {
-      return facts
-          .txn()
-          .when(chunk.stream().map(Compare::absent).toArray(Compare[]::new))
-          .then(
-              chunk.stream().map(key -> Operation.put(key, Claim.idle())).toArray(Operation[]::new))
+    /** A producer may have permissions on single items only, and then cannot read the floor. */
+    private CompletableFuture<Integer> add(List<FactKey<Claim>> chunk) {
+      return together(chunk, true)
+          .exceptionallyCompose(
+              failure ->
+                  ApplicationCode.unwrap(failure) instanceof ForbiddenException
+                      ? together(chunk, false)
+                      : ClientFuture.failed(failure));
+    }
+
+    private CompletableFuture<Integer> together(List<FactKey<Claim>> chunk, boolean readsFloor) {
+      EpochFloor assumed = floor;
+      Claim idle = new Claim("", assumed.epoch(), Claim.State.IDLE);
+      Txn txn =
+          facts
+              .txn()
+              .when(chunk.stream().map(Compare::absent).toArray(Compare[]::new))
+              .then(chunk.stream().map(key -> Operation.put(key, idle)).toArray(Operation[]::new));
+      return (readsFloor ? txn.when(assumed.unchanged()).orElse(Operation.get(assumed.key())) : txn)
           .commit()
-          .thenCompose(result -> rest(chunk, result));
+          .thenCompose(
+              result -> {
+                if (result.succeeded()) {
+                  return ClientFuture.completed(chunk.size());
+                }
+                EpochFloor stored =
+                    readsFloor ? assumed.read(result.got(0, assumed.key())) : assumed;
+                if (stored.revision() != assumed.revision()) {
+                  floor = stored;
+                  return together(chunk, true);
+                }
+                return chunk.size() == 1 ? ClientFuture.completed(0) : oneByOne(chunk, readsFloor);
+              });
     }
 
-    private CompletableFuture<Integer> rest(List<FactKey<Claim>> chunk, TxnResult result) {
-      return result.succeeded() ? ClientFuture.completed(chunk.size()) : oneByOne(chunk);
-    }
-
-    private CompletableFuture<Integer> oneByOne(List<FactKey<Claim>> chunk) {
+    private CompletableFuture<Integer> oneByOne(List<FactKey<Claim>> chunk, boolean readsFloor) {
       CompletableFuture<Integer> added = ClientFuture.completed(0);
       for (FactKey<Claim> key : chunk) {
-        added = added.thenCombine(alone(key), Integer::sum);
+        added = added.thenCombine(together(List.of(key), readsFloor), Integer::sum);
       }
-      return added;
-    }
-
-    @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into what is given
-    private CompletableFuture<Integer> alone(FactKey<Claim> key) {
-      CompletableFuture<Integer> added = new ClientFuture<>();
-      facts
-          .put(key, Claim.idle(), Expect.absent())
-          .whenComplete(
-              (fact, failure) -> {
-                if (failure == null) {
-                  added.complete(1);
-                } else if (failure instanceof AlreadyExistsException) {
-                  added.complete(0);
-                } else {
-                  added.completeExceptionally(failure);
-                }
-              });
       return added;
     }
   }

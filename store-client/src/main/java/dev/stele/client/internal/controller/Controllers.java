@@ -204,7 +204,8 @@ public final class Controllers implements AutoCloseable {
     private final Controllers controllers;
     private final String pool;
     private int concurrency = 1;
-    private int attempts = DEFAULT_ATTEMPTS;
+    private JobRetries retries = JobRetries.DEFAULT;
+    private Optional<Duration> keep = Optional.empty();
     private Duration ttl = ElectorBuilder.DEFAULT_TTL;
     private @Nullable Executor executor;
 
@@ -225,10 +226,30 @@ public final class Controllers implements AutoCloseable {
 
     @Override
     public WorkersBuilder attempts(int most) {
-      if (most < 1) {
-        throw new IllegalArgumentException("attempts must be at least 1, but is " + most);
+      retries = retries.withAttempts(most);
+      return this;
+    }
+
+    @Override
+    public WorkersBuilder retryFor(Duration period) {
+      retries = retries.withPeriod(Objects.requireNonNull(period, "period"));
+      return this;
+    }
+
+    @Override
+    public WorkersBuilder backoff(Duration first, Duration max) {
+      retries =
+          retries.withBackoff(
+              Objects.requireNonNull(first, "first"), Objects.requireNonNull(max, "max"));
+      return this;
+    }
+
+    @Override
+    public WorkersBuilder keepFinished(Duration time) {
+      if (Objects.requireNonNull(time, "time").isNegative()) {
+        throw new IllegalArgumentException("keepFinished must not be negative, but is " + time);
       }
-      attempts = most;
+      keep = Optional.of(time);
       return this;
     }
 
@@ -259,7 +280,8 @@ public final class Controllers implements AutoCloseable {
               new Setting(
                   pool,
                   concurrency,
-                  attempts,
+                  retries,
+                  keep,
                   worker,
                   parts.claims(client),
                   client.facts(),

@@ -16,12 +16,15 @@ import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.claim.FailedItems;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -48,6 +51,9 @@ final class PoolItem implements Job {
   /** Each owner makes two changes, and producers may put the item in between. */
   private static final HistoryOptions RECENT = HistoryOptions.defaults().limit(4 * MAX_ANY_OWNERS);
 
+  /** An item keeps its worker slot during a backoff up to this. */
+  private static final long SHORT_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   private final Setting setting;
   private final Term term;
   private final ClaimHandle claim;
@@ -58,8 +64,12 @@ final class PoolItem implements Job {
   /** Whether the executor has the item, and has not started it. */
   private final AtomicBoolean queued = new AtomicBoolean();
 
+  private volatile Wait wait;
+  private volatile long firstFailureNanos;
   private @Nullable Task task;
   private boolean interrupted;
+
+  private record Wait(String what, long sinceNanos) {}
 
   /** The workers that count the item against their concurrency. */
   interface Owner {
@@ -69,6 +79,18 @@ final class PoolItem implements Job {
      * The item only waits for its failure record to be written, so another item may take its slot.
      */
     void park(PoolItem item);
+
+    /** The item has failed, and another item may take its slot during the backoff. */
+    void backsOff(PoolItem item);
+
+    /** Calls {@link PoolItem#proceed} once the item has a slot. */
+    void ready(PoolItem item);
+
+    /** A job has returned. */
+    void succeeded();
+
+    /** An item is given up. */
+    void gaveUp(String reason);
 
     /** Whether the executor has rejected the item. While it has, no further item is taken. */
     void rejected(PoolItem item, boolean rejected);
@@ -82,13 +104,25 @@ final class PoolItem implements Job {
     this.term = term;
     this.claim = claim;
     this.owner = owner;
+    this.wait = new Wait("the history", setting.time().nanoTime());
+  }
+
+  private void waitFor(String what) {
+    wait = new Wait(what, setting.time().nanoTime());
+  }
+
+  /** What the item waits for, and since when. */
+  String waitingFor() {
+    Wait now = wait;
+    long seconds = TimeUnit.NANOSECONDS.toSeconds(setting.time().nanoTime() - now.sinceNanos());
+    return now.what() + " of item " + item() + ", for " + seconds + " s";
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // a lost item interrupts its work
   void start() {
     claim.lost().thenRun(() -> stop(true));
     if (epoch() <= WorkersBuilder.MAX_OWNERS) {
-      run();
+      runInSlot();
       return;
     }
     // The epoch also counts owners that finished or released the item.
@@ -105,7 +139,7 @@ final class PoolItem implements Job {
               if (failure == null && reason.isPresent()) {
                 giveUp(reason.get());
               } else {
-                run();
+                runInSlot();
               }
             });
   }
@@ -137,6 +171,18 @@ final class PoolItem implements Job {
     return !owner.isEnding() && claim.state() != ClaimHandle.State.LOST;
   }
 
+  private void runInSlot() {
+    backingOff.set(true);
+    requestSlot();
+  }
+
+  private void requestSlot() {
+    if (backingOff.get()) {
+      waitFor("a worker slot for attempt " + attempt());
+      owner.ready(this);
+    }
+  }
+
   private void run() {
     if (!isWanted()) {
       end(false);
@@ -149,18 +195,24 @@ final class PoolItem implements Job {
         next.interrupt();
       }
     }
+    waitFor("a thread for attempt " + attempt());
     queued.set(true);
     Throwable noThread = next.start(setting.threads()::start, this::work);
     if (noThread != null && queued.getAndSet(false)) {
       // The worker has not run, so this is no attempt.
       owner.rejected(this, true);
       int rejections = setting.steps().failed(startStep(), noThread);
-      backOff(Math.min(Campaign.CAMPAIGN_PAUSE_NANOS, pauseNanos(rejections)));
+      long pause = JobRetries.DEFAULT.backoffNanos(rejections, setting.time().random());
+      backOff(Math.min(Campaign.CAMPAIGN_PAUSE_NANOS, pause));
     }
   }
 
   private String startStep() {
     return "get a thread for item " + item();
+  }
+
+  private String finishStep() {
+    return "finish item " + item();
   }
 
   private void work() {
@@ -173,42 +225,48 @@ final class PoolItem implements Job {
     }
     setting.steps().succeeded(startStep());
     owner.rejected(this, false);
+    waitFor("attempt " + attempt());
+    long startNanos = setting.time().nanoTime();
     Throwable failure = ApplicationCode.run(() -> setting.worker().work(this));
     synchronized (this) {
       task = null;
     }
     if (failure == null) {
+      owner.succeeded();
       end(true);
     } else {
-      failed(failure);
+      failed(failure, startNanos);
     }
   }
 
-  private void failed(Throwable failure) {
+  private void failed(Throwable failure, long startNanos) {
     if (!isWanted()) {
       end(false);
       return;
     }
-    String reason = ApplicationCode.text(failure);
-    String count = attempt() + " of " + setting.attempts();
-    log().setCause(failure).log(subject("failed on") + " (attempt " + count + "): " + reason);
-    if (attempt() >= setting.attempts()) {
-      giveUp(reason);
+    setting.steps().failed(finishStep(), failure);
+    if (attempt() == 1) {
+      firstFailureNanos = setting.time().nanoTime();
+    }
+    if (setting.retries().isExhausted(attempt(), startNanos - firstFailureNanos)) {
+      giveUp(ApplicationCode.text(failure));
       return;
     }
-    backOff(pauseNanos(attempts.getAndIncrement()));
-  }
-
-  private long pauseNanos(int failures) {
-    return KeyQueue.pauseNanos(failures, setting.time().random());
+    long pause = setting.retries().backoffNanos(attempt(), setting.time().random());
+    waitFor("the backoff before attempt " + attempts.incrementAndGet());
+    if (pause > SHORT_BACKOFF_NANOS) {
+      owner.backsOff(this);
+    }
+    backOff(pause);
   }
 
   private void backOff(long nanos) {
     backingOff.set(true);
-    setting.time().schedule(isWanted() ? nanos : 0, this::endBackoff);
+    setting.time().schedule(isWanted() ? nanos : 0, this::requestSlot);
   }
 
-  private void endBackoff() {
+  /** Ends the wait for a backoff or a slot. */
+  void proceed() {
     if (backingOff.getAndSet(false)) {
       run();
     }
@@ -226,7 +284,7 @@ final class PoolItem implements Job {
     if (queued.getAndSet(false)) {
       end(false);
     }
-    endBackoff();
+    proceed();
   }
 
   /**
@@ -235,9 +293,9 @@ final class PoolItem implements Job {
    */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void giveUp(String reason) {
-    FactKey<String> key = FactKey.of(ControlKind.KIND, "failed/" + setting.pool() + "/" + item());
-    String escaped = reason.replaceAll("[\\p{Cntrl}\"\\\\]", " ");
-    String body = "{\"epoch\":" + epoch() + ",\"reason\":\"" + escaped + "\"}";
+    waitFor("the failure record");
+    FactKey<String> key = new FailedItems(setting.facts(), setting.pool()).key(item());
+    String body = FailedItems.body(epoch(), reason);
     setting
         .steps()
         .retry("record the failure of item " + item(), () -> record(key, body), this::endsRecord)
@@ -246,6 +304,7 @@ final class PoolItem implements Job {
               boolean retire = failure == null || isInvalid(ApplicationCode.unwrap(failure));
               if (retire) {
                 setting.givenUp().incrementAndGet();
+                owner.gaveUp(reason);
                 String where = failure == null ? "see " + key : "the store rejected " + key;
                 log().setCause(failure).log(subject("gives up") + " (" + where + "): " + reason);
               }
@@ -277,7 +336,9 @@ final class PoolItem implements Job {
    */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void end(boolean retire) {
+    waitFor(retire ? "the retirement" : "the release");
     setting.steps().forget(startStep());
+    setting.steps().forget(finishStep());
     AtomicInteger requests = new AtomicInteger();
     setting
         .steps()
@@ -351,13 +412,15 @@ final class PoolItem implements Job {
   /**
    * The application's configuration and the workers' dependencies.
    *
+   * @param keep how long finished items stay
    * @param facts without a guard
    * @param givenUp counts the items that were given up
    */
   record Setting(
       String pool,
       int concurrency,
-      int attempts,
+      JobRetries retries,
+      Optional<Duration> keep,
       Worker worker,
       Claims claims,
       Facts facts,

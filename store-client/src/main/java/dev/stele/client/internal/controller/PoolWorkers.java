@@ -6,6 +6,8 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.LeaseState;
+import dev.stele.client.controller.Elector.ElectorState;
+import dev.stele.client.controller.Elector.ElectorStatus;
 import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Term;
 import dev.stele.client.controller.Workers;
@@ -38,7 +40,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
   /** The polling interval for items that the informer misses. */
   static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** Up to this many items may wait for their failure record without occupying a worker slot. */
+  /** Up to this many items may back off, or wait for their failure record, without a slot. */
   static final int MAX_PARKED = 1_000;
 
   private static final String TAKE = "take an item";
@@ -46,6 +48,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
   private final Setting setting;
   private final Informer informer;
   private final Campaign campaign;
+  private final FailureStreak streak;
 
   private volatile @Nullable Shift shift;
 
@@ -58,6 +61,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     super(closer, setting.threads(), informer);
     this.setting = setting;
     this.informer = informer;
+    this.streak = new FailureStreak(setting.concurrency(), setting.time());
     // Without a name the store generates one, so each process has its own lease.
     this.campaign = election.campaign(setting.steps().owner(), "", setting.facts(), this);
   }
@@ -69,9 +73,13 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
   private void changed(List<Change> changes) {
     Shift now = shift;
-    if (now != null && (now.limited || changes.stream().anyMatch(PoolWorkers::isIdle))) {
+    if (now == null) {
+      return;
+    }
+    if (now.limit != null || changes.stream().anyMatch(PoolWorkers::isIdle)) {
       now.mayHaveItems();
     }
+    now.finished.changed(changes.size());
   }
 
   private static boolean isIdle(Change change) {
@@ -90,6 +98,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     Shift next = new Shift(term);
     shift = next;
     next.poll();
+    next.finished.poll();
     return next.over;
   }
 
@@ -118,9 +127,27 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     List<Problem> problems = new ArrayList<>(campaign.problems());
     problems.addAll(setting.steps().problems());
     if (!isClosed()) {
+      streak.problem().ifPresent(problems::add);
       new CacheHealth(informer, CacheHealth.MAX_AGE).problem().ifPresent(problems::add);
     }
     return new WorkersStatus(campaign.status(), running(), setting.givenUp().get(), problems);
+  }
+
+  @Override
+  public List<String> waitingFor() {
+    List<String> waits = new ArrayList<>();
+    ElectorStatus lease = campaign.status();
+    if (lease.state() == ElectorState.CAMPAIGNING || lease.state() == ElectorState.PAUSING) {
+      waits.add("a lease" + lease.trouble().map(why -> ": " + why).orElse(""));
+    }
+    if (!isClosed() && informer.status().state().isEmpty()) {
+      waits.add("the cache of the pool's claims to load");
+    }
+    Shift now = shift;
+    if (now != null) {
+      waits.addAll(now.waitingFor());
+    }
+    return List.copyOf(waits);
   }
 
   @Override
@@ -135,6 +162,12 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     private final Set<PoolItem> items = new LinkedHashSet<>();
     private final Set<PoolItem> parked = new HashSet<>();
     private final Set<PoolItem> rejected = new HashSet<>();
+
+    /** Parked items that need a slot to continue. They come before new items. */
+    private final Set<PoolItem> due = new LinkedHashSet<>();
+
+    private final FinishedItems finished;
+    private boolean pacing;
     private boolean asking;
     private boolean exhausted;
     private boolean ending;
@@ -144,14 +177,14 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
     private boolean orphansDue;
 
-    /** The pool's rules allowed no further claim, so any change may free capacity. */
-    private volatile boolean limited;
+    /** Why the pool's rules allowed no further claim. Any change may then free capacity. */
+    private volatile @Nullable String limit;
 
     Shift(Term term) {
       this.term = term;
+      this.finished = new FinishedItems(setting, informer, term.facts(), this::isEnding);
     }
 
-    /** The only timer of a shift. */
     void poll() {
       synchronized (this) {
         if (ending) {
@@ -171,12 +204,43 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       fill();
     }
 
-    /** Requests one more item if a worker slot is free. */
+    private synchronized boolean isFull() {
+      return items.size() - parked.size() >= setting.concurrency();
+    }
+
+    private synchronized @Nullable PoolItem nextDue() {
+      if (due.isEmpty() || isFull()) {
+        return null;
+      }
+      PoolItem item = due.iterator().next();
+      due.remove(item);
+      parked.remove(item);
+      return item;
+    }
+
+    private void endPacing() {
+      synchronized (this) {
+        pacing = false;
+      }
+      fill();
+    }
+
+    /** Gives the free worker slots to retries, or requests one more item. */
     @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
     private void fill() {
+      for (PoolItem item = nextDue(); item != null; item = nextDue()) {
+        item.proceed();
+      }
       synchronized (this) {
-        boolean full = items.size() - parked.size() >= setting.concurrency();
-        if (ending || asking || exhausted || full || !rejected.isEmpty()) {
+        if (ending || asking || exhausted || isFull() || !rejected.isEmpty()) {
+          return;
+        }
+        long delay = streak.delayNanos();
+        if (delay > 0) {
+          if (!pacing) {
+            pacing = true;
+            setting.time().schedule(delay, this::endPacing);
+          }
           return;
         }
         asking = true;
@@ -191,7 +255,9 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
     private boolean isAnswer(Throwable failure) {
       boolean lost = failure instanceof FencedException && term.lease().state() == LeaseState.LOST;
-      limited = failure instanceof SteleException rule && rule.reason() == Reason.LIMIT_REACHED;
+      boolean limited =
+          failure instanceof SteleException rule && rule.reason() == Reason.LIMIT_REACHED;
+      limit = limited ? failure.getMessage() : null;
       synchronized (this) {
         unsure |= failure instanceof SteleException stele && stele.mayHaveHappened();
         return ending || lost || limited || failure instanceof PoolExhaustedException;
@@ -206,7 +272,13 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         asking = false;
         late = ending;
         if (item != null && !late) {
+          if (isFull()) {
+            // A retry has taken the slot meanwhile.
+            parked.add(item);
+          }
           items.add(item);
+          streak.taken();
+          limit = null;
           exhausted = false;
         }
       }
@@ -270,6 +342,38 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     }
 
     @Override
+    public void backsOff(PoolItem item) {
+      streak.failed(item);
+      park(item);
+    }
+
+    @Override
+    public void ready(PoolItem item) {
+      boolean waits;
+      synchronized (this) {
+        waits = !ending && parked.contains(item);
+        if (waits) {
+          due.add(item);
+        }
+      }
+      if (waits) {
+        fill();
+      } else {
+        item.proceed();
+      }
+    }
+
+    @Override
+    public void succeeded() {
+      streak.succeeded();
+    }
+
+    @Override
+    public void gaveUp(String reason) {
+      streak.gaveUp(reason);
+    }
+
+    @Override
     public void rejected(PoolItem item, boolean is) {
       boolean changed;
       synchronized (this) {
@@ -282,10 +386,12 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
     @Override
     public void settled(PoolItem item) {
+      streak.settled(item);
       boolean last;
       synchronized (this) {
         items.remove(item);
         parked.remove(item);
+        due.remove(item);
         rejected.remove(item);
         last = ending && items.isEmpty();
       }
@@ -306,6 +412,22 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         over.complete(null);
       }
       left.forEach(item -> item.stop(interrupt));
+    }
+
+    synchronized List<String> waitingFor() {
+      List<String> waits = new ArrayList<>();
+      if (!ending && !isFull()) {
+        String why = limit;
+        if (asking) {
+          waits.add("the store to hand out an item");
+        } else if (exhausted) {
+          waits.add(why == null ? "an idle item" : "capacity in the pool: " + why);
+        } else if (streak.delayNanos() > 0) {
+          waits.add("a job to succeed, before it takes items at full speed");
+        }
+      }
+      items.stream().limit(Problem.MAX_LISTED).forEach(item -> waits.add(item.waitingFor()));
+      return waits;
     }
 
     synchronized int size() {
