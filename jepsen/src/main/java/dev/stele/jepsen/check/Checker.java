@@ -60,6 +60,7 @@ public interface Checker {
             new WatchChecker(),
             new LeaseChecker(),
             new MutexChecker(),
+            new SharedLockChecker(),
             new ClaimChecker(),
             new ControllerChecker(),
             new RightsChecker(),

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  *       Progress}, {@link StopWatch}; at the end a {@link Commit} for each revision of the store's own history</td></tr>
  *   <tr><td>lease and fencing</td><td>{@link Acquire}, {@link Renew}, {@link Release}, {@link
  *       Believe}, {@link Guard}</td></tr>
- *   <tr><td>locks</td><td>{@link Acquire}, {@link Hold}, {@link Guard}</td></tr>
+ *   <tr><td>locks</td><td>{@link Acquire}, {@link Hold}, {@link Share}, {@link Guard}</td></tr>
  *   <tr><td>claims</td><td>{@link Acquire}, {@link TakeClaim}, {@link LeaveClaim}</td></tr>
  *   <tr><td>controllers</td><td>{@link Write}, {@link Reconcile}, {@link Guard}, {@link Effect}, {@link
  *       Renew} for a lease's remaining time; at the end {@link Converge}</td></tr>
@@ -56,6 +56,7 @@ import org.jspecify.annotations.Nullable;
   @JsonSubTypes.Type(value = Action.Release.class, name = "release"),
   @JsonSubTypes.Type(value = Action.Believe.class, name = "believe"),
   @JsonSubTypes.Type(value = Action.Hold.class, name = "hold"),
+  @JsonSubTypes.Type(value = Action.Share.class, name = "share"),
   @JsonSubTypes.Type(value = Action.Guard.class, name = "guard"),
   @JsonSubTypes.Type(value = Action.TakeClaim.class, name = "take-claim"),
   @JsonSubTypes.Type(value = Action.LeaveClaim.class, name = "leave-claim"),
@@ -221,6 +222,13 @@ public sealed interface Action {
 
   /** A critical section, after whose end the lock still reported that it was held. */
   record Hold(String lock, long token) implements Action {}
+
+  /**
+   * The same for a read-write lock or a semaphore.
+   *
+   * @param limit how many may be inside meanwhile, including this holder: 1 for a writer
+   */
+  record Share(String lock, int limit, long token) implements Action {}
 
   /** Uses a guarded resource: ok if it accepted the token, failed if it refused it. */
   record Guard(String resource, long token) implements Action {}

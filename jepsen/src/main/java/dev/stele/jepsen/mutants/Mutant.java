@@ -96,6 +96,8 @@ public enum Mutant {
       Faults.PROCESSES),
   LOCK_LOSS_IGNORED(
       "a lock reports that it is held after its lease has ended", Workloads.LOCK, Faults.PROCESSES),
+  WRITER_IGNORES_READERS("a writer does not wait for readers", Workloads.LOCK, Faults.PROCESSES),
+  PERMIT_TOO_MANY("a semaphore admits one holder too many", Workloads.LOCK, Faults.PROCESSES),
   RELAY_SKIPS_ENTRY(
       "a relay skips a log entry, and compares no state hash", Workloads.WATCH, Faults.RELAYS),
   RELAY_UNDERSTATES_AGE(

@@ -27,7 +27,7 @@ import java.util.function.UnaryOperator;
 public final class ContenderProcesses {
   private static final long TICK_MILLIS = 200;
   private static final String LOCKS = "locks";
-  private static final int LOCK_THREADS = 4;
+  private static final int LOCK_THREADS = 6;
 
   private ContenderProcesses() {}
 

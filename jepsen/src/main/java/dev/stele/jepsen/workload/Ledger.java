@@ -36,6 +36,8 @@ final class Ledger {
     LOCKED,
     /** Records a critical section: its start and end times. */
     HELD,
+    /** Records a section of a shared lock: its start and end times, and its limit of holders. */
+    SHARED,
     /** Sets the key's external value: the value. */
     SET,
     /** Performs an effect: its id, and the revision that it is for. */
@@ -65,6 +67,11 @@ final class Ledger {
       case LOCKED -> add(Long.parseLong(words[3]), new Action.Acquire(key, 0, token));
       case HELD ->
           add(Long.parseLong(words[3]), Long.parseLong(words[4]), new Action.Hold(key, token));
+      case SHARED ->
+          add(
+              Long.parseLong(words[3]),
+              Long.parseLong(words[4]),
+              new Action.Share(key, Integer.parseInt(words[5]), token));
       case SET -> {
         values.put(key, words[3]);
         yield YES;

@@ -4,6 +4,10 @@ package dev.stele.jepsen.workload;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.stele.client.FencedLock;
+import dev.stele.client.FencedReadWriteLock;
+import dev.stele.client.FencedSemaphore;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseState;
 import dev.stele.client.PutOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.LockLostException;
@@ -14,23 +18,31 @@ import dev.stele.jepsen.workload.Ledger.Request;
 import dev.stele.jepsen.workload.Workers.Worker;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Threads that contend for {@link FencedLock}s, with timeouts, interrupts, reentry and holders that
- * pause beyond the TTL. Further contenders may run in {@link ContenderProcesses}.
+ * Threads that contend for {@link FencedLock}s, a read-write lock and a semaphore, with timeouts,
+ * interrupts, reentry and holders that pause beyond the TTL. Further contenders may run in {@link
+ * ContenderProcesses}.
  */
 final class LockWorkload implements Workload {
   /** More than there are clients, so that some threads share one. */
-  static final int PROCESSES = 8;
+  static final int PROCESSES = 12;
 
-  private static final int LOCKS = 4;
+  private static final int LOCKS = 3;
+  private static final int PERMITS = 2;
   private static final Duration TTL = Duration.ofSeconds(2);
   private static final int LONGEST_WAIT_MILLIS = 1_000;
   private static final int LONGEST_WORK_MILLIS = 100;
+
+  /** Long enough that readers overlap, and that the permits run out. */
+  private static final int LONGEST_SHARED_MILLIS = 600;
+
   private static final int LONGEST_REST_MILLIS = 400;
   private static final int PERCENT_PAUSED = 3;
 
@@ -73,11 +85,18 @@ final class LockWorkload implements Workload {
 
   /** Tries a lock once. An interrupt can arrive at any point, from the wait to the unlock. */
   void contend(StoreClient client, UnaryOperator<String> history) {
-    String key = "l" + random(LOCKS);
     CompletableFuture<Boolean> alarm = timer(random(LONGEST_WAIT_MILLIS));
     CompletableFuture<?> interrupted = alarm.thenRun(Thread.currentThread()::interrupt);
     try {
-      new Attempt(client.lock(space.path(key), TTL), key, history).run();
+      switch (random(4)) {
+        case 0 ->
+            new Attempt("rw", history).readOrWrite(client.readWriteLock(space.path("rw"), TTL));
+        case 1 -> new Attempt("s", history).permit(client.semaphore(space.path("s"), PERMITS, TTL));
+        default -> {
+          String key = "l" + random(LOCKS);
+          new Attempt(key, history).lock(client.lock(space.path(key), TTL));
+        }
+      }
     } catch (InterruptedException | LockLostException expected) {
       // The history has only what the lock promised before.
     } catch (SteleException failure) {
@@ -100,32 +119,77 @@ final class LockWorkload implements Workload {
     return ThreadLocalRandom.current().nextInt(bound);
   }
 
+  /** One caller's turn at one lock or semaphore. */
   private final class Attempt {
-    private final FencedLock lock;
     private final String key;
     private final UnaryOperator<String> history;
     private long token;
 
-    Attempt(FencedLock lock, String key, UnaryOperator<String> history) {
-      this.lock = lock;
+    Attempt(String key, UnaryOperator<String> history) {
       this.key = key;
       this.history = history;
     }
 
-    void run() throws InterruptedException {
+    void lock(FencedLock lock) throws InterruptedException {
       String call = now();
-      if (acquire()) {
+      if (acquire(lock)) {
         try {
-          token = lock.token();
-          send(Request.LOCKED, call);
-          work();
+          exclusively(lock, call, Request.HELD);
         } finally {
           lock.unlock();
         }
       }
     }
 
-    private boolean acquire() throws InterruptedException {
+    void readOrWrite(FencedReadWriteLock lock) throws InterruptedException {
+      FencedLock read = lock.readLock();
+      if (random(2) == 0 ? acquire(read) : writeAndDowngrade(lock)) {
+        try {
+          token = read.token();
+          work(read.lease(), read::isHeldByCurrentThread, Request.SHARED, Integer.MAX_VALUE);
+        } finally {
+          read.unlock();
+        }
+      }
+    }
+
+    /** Returns whether the thread holds the read lock afterwards. */
+    private boolean writeAndDowngrade(FencedReadWriteLock lock) throws InterruptedException {
+      String call = now();
+      if (!acquire(lock.writeLock())) {
+        return false;
+      }
+      boolean reading = false;
+      try {
+        exclusively(lock.writeLock(), call, Request.SHARED);
+        reading = random(2) == 0 && acquire(lock.readLock());
+      } finally {
+        try {
+          lock.writeLock().unlock();
+        } catch (LockLostException expected) {
+          // The read lock has a lease of its own, and must still be unlocked.
+        }
+      }
+      return reading;
+    }
+
+    void permit(FencedSemaphore semaphore) throws InterruptedException {
+      Optional<FencedSemaphore.Permit> taken =
+          switch (random(3)) {
+            case 0 -> semaphore.tryAcquire();
+            case 1 -> semaphore.tryAcquire(random(LONGEST_WAIT_MILLIS / 2), MILLISECONDS);
+            default -> Optional.of(semaphore.acquire());
+          };
+      if (taken.isPresent()) {
+        try (FencedSemaphore.Permit permit = taken.get()) {
+          token = permit.token();
+          LeaseHandle lease = permit.lease();
+          work(lease, () -> lease.state() != LeaseState.LOST, Request.SHARED, PERMITS);
+        }
+      }
+    }
+
+    private boolean acquire(FencedLock lock) throws InterruptedException {
       return switch (random(3)) {
         case 0 -> lock.tryLock();
         case 1 -> lock.tryLock(random(LONGEST_WAIT_MILLIS / 2), MILLISECONDS);
@@ -137,24 +201,32 @@ final class LockWorkload implements Workload {
     }
 
     @SuppressWarnings("LockNotBeforeTry") // a reentry, with nothing between lock and unlock
-    private void work() {
-      String began = now();
+    private void exclusively(FencedLock lock, String call, Request section) {
+      token = lock.token();
+      send(Request.LOCKED, call);
       lock.lock();
       lock.unlock();
-      timer(random(LONGEST_WORK_MILLIS)).join();
+      String ended = work(lock.lease(), lock::isHeldByCurrentThread, section, 1);
+      byte[] body = KeySpace.bytes(Long.toString(token));
+      Worker.await(lock.facts().raw().put(space.key(key), body, PutOptions.none()));
+      send(Request.WROTE, ended);
+    }
+
+    /** Records a critical section if it was held to its end, and returns the time of that end. */
+    private String work(LeaseHandle lease, BooleanSupplier held, Request section, int limit) {
+      String began = now();
+      timer(random(limit == 1 ? LONGEST_WORK_MILLIS : LONGEST_SHARED_MILLIS)).join();
       if (random(100) < PERCENT_PAUSED) {
         // To the store, this looks like a paused process.
-        lock.lease().stopRenewing();
+        lease.stopRenewing();
         timer(TTL.toMillis() * 3 / 2).join();
       }
       // The time is read first, so a pause after the check cannot lengthen the section.
       String ended = now();
-      if (lock.isHeldByCurrentThread()) {
-        send(Request.HELD, began + " " + ended);
+      if (held.getAsBoolean()) {
+        send(section, began + " " + ended + " " + limit);
       }
-      byte[] body = KeySpace.bytes(Long.toString(token));
-      Worker.await(lock.facts().raw().put(space.key(key), body, PutOptions.none()));
-      send(Request.WROTE, ended);
+      return ended;
     }
 
     private String now() {

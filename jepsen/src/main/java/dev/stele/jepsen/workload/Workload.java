@@ -67,7 +67,7 @@ public interface Workload {
     WATCH("watches of other clients' writes", 7, WatchWorkload::new),
     LEASE("contended leases, and guarded writes", LeaseWorkload.PROCESSES, LeaseWorkload::new),
     LOCK(
-        "Java locks with timeouts, interrupts and paused holders",
+        "Java locks, read-write locks and semaphores, with timeouts, interrupts and pauses",
         LockWorkload.PROCESSES,
         LockWorkload::new),
     KEEPALIVE("leases that clients renew over their streams", 5, KeepAliveWorkload::new),

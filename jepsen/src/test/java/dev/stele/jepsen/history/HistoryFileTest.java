@@ -50,6 +50,7 @@ final class HistoryFileTest {
           new Action.Release("l", 2),
           new Action.Believe("l", 2),
           new Action.Hold("l", 2),
+          new Action.Share("s", 3, 2),
           new Action.Guard("r", 2),
           new Action.TakeClaim("p", "o", "c", 1),
           new Action.TakeClaim("p", "o", "c", 1, 2L),
