@@ -135,6 +135,7 @@ final class FactRows {
             await(first);
             assertThat(value(r.stored(r.key(i)))).isEqualTo(2);
           });
+      assertThat(outbox.problems()).isEmpty();
     }
   }
 

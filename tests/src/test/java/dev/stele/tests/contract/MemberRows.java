@@ -114,7 +114,7 @@ final class MemberRows {
     until(() -> heard.last.equals(Set.of("a")));
     r.running();
     other(r, "b");
-    until(() -> heard.last.equals(Set.of("a", "b")));
+    until(() -> heard.last.equals(Set.of("a", "b")) && watch.problems().isEmpty());
     watch.close();
   }
 
