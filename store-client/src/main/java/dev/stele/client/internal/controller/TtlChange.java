@@ -151,7 +151,7 @@ final class TtlChange {
         IntStream.range(0, count)
             .mapToObj(shard -> leases.acquire(ShardRoster.shardLease(lease, shard), options))
             .toList();
-    return CompletableFuture.allOf(shards.toArray(CompletableFuture<?>[]::new))
+    return ClientFuture.all(shards)
         .thenCompose(
             all ->
                 shards.stream().allMatch(shard -> shard.join().state() == LeaseState.HELD)
