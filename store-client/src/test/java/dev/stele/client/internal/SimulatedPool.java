@@ -68,7 +68,8 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
 
   /** Adds an item. Each fifth always fails, and each third was finished and revived often. */
   void add() {
-    if (added++ == 0) {
+    added++;
+    if (!store.now().containsKey("pool/jobs")) {
       store.write("pool/jobs", ByteString.copyFrom(Kinds.POOL.codec().encode(Pool.listed())));
     }
     Claim idle = new Claim("", added % 3 == 0 ? WorkersBuilder.MAX_OWNERS : 0, Claim.State.IDLE);
