@@ -35,6 +35,7 @@ final class ShardRecoveryTest {
   private final SimulatedCluster cluster = new SimulatedCluster(random, new ArrayList<>());
   private final SimulatedStore store = cluster.store;
   private final List<Instance> processes = new ArrayList<>();
+  private boolean watchesStall;
 
   /** A process. The next so many pieces of its work never return, and ignore their interrupt. */
   private final class Instance implements WorkThreads {
@@ -118,7 +119,9 @@ final class ShardRecoveryTest {
   private void passNanos(long nanos) {
     for (long left = nanos; left > 0; left -= 20_000_000) {
       cluster.time.advance(Duration.ofNanos(Math.min(left, 20_000_000)));
-      cluster.nodes.forEach(node -> node.step(0));
+      if (!watchesStall) {
+        cluster.nodes.forEach(node -> node.step(0));
+      }
       processes.forEach(process -> process.life.step());
     }
   }
@@ -354,6 +357,28 @@ final class ShardRecoveryTest {
     cluster.time.suspend(Duration.ofSeconds(3));
     assertThat(longer.shards().owned()).isEmpty();
     assertThat(longer.controller.status().ready()).isFalse();
+  }
+
+  @Test
+  void aTermThatWaitsForItsCacheOrForARenewalSaysSo() {
+    Instance old = new Instance(3, 0, "");
+    Instance next = new Instance(3, 0, "");
+    watchesStall = true;
+    write("a");
+    old.stop();
+    passSeconds(7);
+    assertThat(next.seen).isEmpty();
+    assertThat(next.problems()).contains("cannot begin its term: its cache is at revision");
+    watchesStall = false;
+    passSeconds(3);
+    assertThat(next.seen).containsExactly("a");
+    assertThat(next.controller.status().problems()).isEmpty();
+
+    while (next.controller.status().election().trouble().isEmpty()) {
+      cluster.time.suspend(Duration.ofMillis(100));
+    }
+    assertThat(next.controller.status().election().state()).isEqualTo(ElectorState.LEADING);
+    assertThat(next.controller.status().election().trouble().orElseThrow()).contains("renewal");
   }
 
   @Test

@@ -462,9 +462,17 @@ final class Campaign implements Component.Activity {
           now,
           held == null ? OptionalLong.empty() : OptionalLong.of(held.token()),
           (now == ElectorState.CLOSED ? Optional.<String>empty() : current)
-              .or(() -> lease().filter(Campaign::isLost).map(Campaign::loss))
+              .or(() -> lease().flatMap(Campaign::leaseTrouble))
               .or(() -> Optional.ofNullable(trouble)));
     }
+  }
+
+  private static Optional<String> leaseTrouble(LeaseHandle held) {
+    return switch (held.state()) {
+      case HELD -> Optional.empty();
+      case IN_DOUBT -> Optional.of("it waits for a renewal of its lease: " + held.status());
+      case LOST -> Optional.of(loss(held));
+    };
   }
 
   private static String loss(LeaseHandle held) {

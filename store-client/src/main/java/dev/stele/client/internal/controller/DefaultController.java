@@ -19,6 +19,7 @@ import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.replica.Informers;
+import dev.stele.client.replica.ReplicaStatus.State;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,6 +40,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class DefaultController<T> extends Component implements Controller {
   private static final long CONTROL_KIND_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final long CATCH_UP_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /** Hung reconciliations have been interrupted by then, and still occupy all threads. */
   private static final long BUSY_NANOS = Task.HUNG_NANOS * 3 / 2;
@@ -125,7 +127,21 @@ final class DefaultController<T> extends Component implements Controller {
   CompletableFuture<?> begin(int shard, Mandate mandate) {
     ControllerTerm<T> next = new ControllerTerm<>(context, shard, mandate, feed, slots);
     terms.put(shard, next);
-    return next.begin().whenComplete((done, failure) -> terms.remove(shard, next));
+    CompletableFuture<?> over = next.begin();
+    context.time().schedule(CATCH_UP_NANOS, () -> reportIfBehind(shard, mandate.token(), over));
+    return over.whenComplete((done, failure) -> terms.remove(shard, next));
+  }
+
+  /** A term reconciles nothing until the cache has the writes of earlier terms. */
+  private void reportIfBehind(int shard, long token, CompletableFuture<?> over) {
+    String step = context.spec().shards() == 0 ? "begin its term" : "begin shard " + shard;
+    long revision = context.informer().status().state().map(State::revision).orElse(token);
+    if (over.isDone() || revision >= token) {
+      steps.forget(step);
+      return;
+    }
+    steps.failed(step, "its cache is at revision " + revision + ", and must reach " + token);
+    context.time().schedule(CATCH_UP_NANOS / 5, () -> reportIfBehind(shard, token, over));
   }
 
   /** Begins no more passes in a shard. */
