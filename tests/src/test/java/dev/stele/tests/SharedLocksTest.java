@@ -18,6 +18,7 @@ import dev.stele.client.FencedSemaphore;
 import dev.stele.client.FencedSemaphore.Permit;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseInfo;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.FencedException;
@@ -39,6 +40,8 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -234,6 +237,29 @@ final class SharedLocksTest {
     }
     other.semaphore(name, 3, TTL).acquire().close();
     assertThatThrownBy(() -> other.semaphore(name, 0)).isInstanceOf(IllegalArgumentException.class);
+  }
+
+  /** The names are those of every release. */
+  @Test
+  void countsHoldersBeyondOnePageWhileTheCallbackExecutorWaits() throws Exception {
+    String ticket = name + "/~permits/%016x-0000abcd.of-1002";
+    IntStream.range(0, 1_001)
+        .mapToObj(i -> other.leases().grant(ticket.formatted(i), LeaseOptions.ttl(TTL)))
+        .toList()
+        .forEach(CompletableFuture::join);
+    ExecutorService only = Executors.newSingleThreadExecutor();
+    try (StoreClient narrow =
+        StoreClient.builder()
+            .endpoints(STORE.endpoints())
+            .requestTimeout(Duration.ofSeconds(30))
+            .callbackExecutor(only)
+            .build()) {
+      Callable<Boolean> attempt = () -> narrow.semaphore(name, 1_002, TTL).tryAcquire().isPresent();
+      assertThat(only.submit(attempt).get(30, SECONDS)).isTrue();
+      assertThat(only.submit(attempt).get(30, SECONDS)).isFalse();
+    } finally {
+      only.shutdownNow();
+    }
   }
 
   @Test

@@ -10,6 +10,7 @@ import dev.stele.client.internal.watch.Watches;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** A client's read-write locks and semaphores, whose callers queue with a {@link Ticket}. */
@@ -22,8 +23,8 @@ public final class TicketQueues implements AutoCloseable {
 
   final Locks locks;
 
-  /** Whoever removes a lease from here decides whether it is held or released. */
-  final Set<LeaseHandle> waiting = ConcurrentHashMap.newKeySet();
+  /** The requests for waiters' tickets. Whoever removes one decides whether its lease is kept. */
+  final Set<CompletableFuture<LeaseHandle>> waiting = ConcurrentHashMap.newKeySet();
 
   private final Watches watches;
 
@@ -50,10 +51,11 @@ public final class TicketQueues implements AutoCloseable {
   }
 
   /** Releases the tickets of all waiters, so that a closed client does not hold up a queue. */
+  @SuppressWarnings("CollectionUndefinedEquality") // by identity
   public void withdrawAll() {
-    for (LeaseHandle lease : List.copyOf(waiting)) {
-      if (waiting.remove(lease)) {
-        lease.close();
+    for (CompletableFuture<LeaseHandle> ticket : List.copyOf(waiting)) {
+      if (waiting.remove(ticket)) {
+        CompletableFuture<?> unused = ticket.thenAccept(LeaseHandle::close);
       }
     }
   }

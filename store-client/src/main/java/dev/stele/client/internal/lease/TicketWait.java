@@ -3,10 +3,12 @@ package dev.stele.client.internal.lease;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import dev.stele.client.Fact;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
 import dev.stele.client.ListOptions;
+import dev.stele.client.Page;
 import dev.stele.client.Selector;
 import dev.stele.client.error.CompactedException;
 import dev.stele.client.error.SteleException;
@@ -30,6 +32,7 @@ final class TicketWait {
   private final Locks locks;
   private final Request request;
   private final LockWait wait;
+  private @Nullable CompletableFuture<LeaseHandle> joining;
   private @Nullable LeaseHandle lease;
 
   /** The keys that can be ahead of {@link #lease}. */
@@ -97,7 +100,7 @@ final class TicketWait {
       ahead.remove(mine);
       Blockers blockers = request.rule().blockers(ahead);
       if (!blockers.block()) {
-        if (own.state() == LeaseState.LOST || !queues.waiting.remove(own)) {
+        if (own.state() == LeaseState.LOST || !stopWaiting()) {
           break;
         }
         return own;
@@ -112,11 +115,18 @@ final class TicketWait {
 
   private LeaseHandle join() throws InterruptedException {
     String name = request.queue() + request.rule().newId();
-    LeaseHandle own = wait.await(locks.leases.acquire(name, request.options()));
-    lease = own;
+    stopWaiting();
+    joining = locks.leases.acquire(name, request.options());
+    queues.waiting.add(joining);
     range = wholeQueue();
-    queues.waiting.add(own);
-    return own;
+    lease = wait.await(joining);
+    return lease;
+  }
+
+  /** Returns false if that has happened before, or if closing the client has taken the ticket. */
+  @SuppressWarnings("CollectionUndefinedEquality") // by identity
+  private boolean stopWaiting() {
+    return joining != null && queues.waiting.remove(joining);
   }
 
   /** Returns false if the wait is over, and the store confirms that these still block. */
@@ -137,17 +147,19 @@ final class TicketWait {
   /** Adds the tickets in order of their ids, and returns their revision. */
   private long list(Selector keys, List<Ticket> tickets) throws InterruptedException {
     int start = Ticket.KIND.length() + request.queue().length();
-    return wait.await(
-            locks
-                .facts
-                .raw()
-                .forEach(
-                    keys,
-                    ListOptions.defaults().withoutBodies(),
-                    fact ->
-                        Ticket.parse(fact.key().text().substring(start), fact.createRevision())
-                            .ifPresent(tickets::add)))
-        .revision();
+    ListOptions options = ListOptions.defaults().withoutBodies();
+    // This thread requests each page, so that no response needs the user's callback executor.
+    while (true) {
+      Page<byte[]> page = wait.await(locks.facts.raw().list(keys, options));
+      for (Fact<byte[]> fact : page.facts()) {
+        Ticket.parse(fact.key().text().substring(start), fact.createRevision())
+            .ifPresent(tickets::add);
+      }
+      if (page.next().isEmpty()) {
+        return page.revision();
+      }
+      options = options.from(page.next().get());
+    }
   }
 
   private Selector wholeQueue() {
@@ -158,7 +170,7 @@ final class TicketWait {
   private void leave(long waitNanos) {
     LeaseHandle own = lease;
     lease = null;
-    if (own != null && queues.waiting.remove(own)) {
+    if (stopWaiting() && own != null) {
       CompletableFuture<?> released = locks.release(own);
       try (BoundedWait bounded = new BoundedWait(waitNanos)) {
         while (!released.isDone() && bounded.leftNanos() > 0) {
