@@ -35,6 +35,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
@@ -45,6 +46,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
@@ -54,6 +56,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Read-write locks and semaphores. Unless a test shortens it, their TTL outlasts the test. */
 @Tag("integration")
@@ -260,6 +263,34 @@ final class SharedLocksTest {
     } finally {
       only.shutdownNow();
     }
+  }
+
+  /** A waiter reads only both ends of a long queue, whose ids follow their callers' clocks. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 100, 199, 200})
+  void waitsForEveryTicketOfALongQueueWhateverItsClock(int last) throws Exception {
+    long now = MILLISECONDS.toMicros(System.currentTimeMillis());
+    List<LeaseRef> ahead =
+        IntStream.rangeClosed(0, 200)
+            .mapToObj(i -> now + (i < 200 ? SECONDS.toMicros(i - 200) : DAYS.toMicros(1)))
+            .map(
+                time -> name + "/~rw/" + HexFormat.of().toHexDigits((long) time) + "-0000abcd.read")
+            .map(ticket -> other.leases().grant(ticket, LeaseOptions.ttl(TTL)))
+            .toList()
+            .stream()
+            .map(grant -> grant.join().lease())
+            .toList();
+    Task<FencedLock.Hold> writer = start(client.readWriteLock(name, TTL).writeLock()::hold);
+    awaitTickets(202);
+    ahead.stream()
+        .filter(ticket -> !ticket.equals(ahead.get(last)))
+        .map(other.leases()::release)
+        .toList()
+        .forEach(CompletableFuture::join);
+    assertThatThrownBy(() -> writer.future.get(300, MILLISECONDS))
+        .isInstanceOf(TimeoutException.class);
+    other.leases().release(ahead.get(last)).join();
+    write(writer.result().facts());
   }
 
   @Test

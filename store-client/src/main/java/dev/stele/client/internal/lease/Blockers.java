@@ -29,6 +29,6 @@ record Blockers(List<Ticket> tickets, int enough) {
   }
 
   Selector range(String queue) {
-    return Ticket.through(queue, tickets.get(0).id(), tickets.get(tickets.size() - 1).id());
+    return Ticket.during(queue, tickets.get(0).time(), tickets.get(tickets.size() - 1).time());
   }
 }

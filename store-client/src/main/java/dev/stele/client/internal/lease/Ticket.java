@@ -35,20 +35,16 @@ record Ticket(String id, String mode, long position) {
   }
 
   static String newId(long wallMicros, String mode) {
-    return id(HexFormat.of().toHexDigits(wallMicros), mode);
+    int random = ThreadLocalRandom.current().nextInt();
+    return digits(wallMicros) + "-" + HexFormat.of().toHexDigits(random) + "." + mode;
   }
 
-  /** The id of a ticket in the place of this one. Every range {@link #through} this one has it. */
+  /**
+   * The id of a ticket in the place of this one. It has the same time, and so is in the same
+   * ranges.
+   */
   String sharedId(String otherMode) {
-    return id(id.substring(0, TIME_DIGITS), otherMode) + "." + position;
-  }
-
-  private static String id(String time, String mode) {
-    return time
-        + "-"
-        + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt())
-        + "."
-        + mode;
+    return newId(time(), otherMode) + "." + position;
   }
 
   /** Empty for another lease, such as a ticket of a lock whose name begins with this queue's. */
@@ -67,9 +63,17 @@ record Ticket(String id, String mode, long position) {
     return parse(leaseName.substring(leaseName.lastIndexOf('/') + 1), token).orElseThrow();
   }
 
-  /** The keys of a queue from one id to the end of another's time. */
-  static Selector through(String queue, String firstId, String lastId) {
-    return Selector.range(
-        KIND + queue + firstId, KIND + queue + lastId.substring(0, TIME_DIGITS) + "~");
+  long time() {
+    return HexFormat.fromHexDigitsToLong(id, 0, TIME_DIGITS);
+  }
+
+  /** The keys of a queue's tickets from one time through another. */
+  static Selector during(String queue, long first, long last) {
+    String start = KIND + queue;
+    return Selector.range(start + digits(first), start + digits(last) + "~");
+  }
+
+  private static String digits(long time) {
+    return HexFormat.of().toHexDigits(time);
   }
 }

@@ -3,18 +3,13 @@ package dev.stele.client.internal.lease;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import dev.stele.client.Fact;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
-import dev.stele.client.ListOptions;
-import dev.stele.client.Page;
-import dev.stele.client.Selector;
 import dev.stele.client.error.CompactedException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.concurrent.BoundedWait;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -34,9 +29,6 @@ final class TicketWait {
   private final LockWait wait;
   private @Nullable CompletableFuture<LeaseHandle> joining;
   private @Nullable LeaseHandle lease;
-
-  /** The keys that can be ahead of {@link #lease}. */
-  private Selector range;
 
   /** Decides whether a caller may enter. */
   interface Rule {
@@ -60,7 +52,6 @@ final class TicketWait {
     this.locks = queues.locks;
     this.request = request;
     this.wait = wait;
-    this.range = wholeQueue();
   }
 
   /** Returns the holder's lease, or null if the caller is still blocked when the wait is over. */
@@ -88,16 +79,14 @@ final class TicketWait {
   private @Nullable LeaseHandle queue() throws InterruptedException {
     LeaseHandle own = lease == null ? join() : lease;
     Ticket mine = Ticket.of(own.name(), own.token());
+    QueueReader reader = new QueueReader(locks, request, wait, mine);
     while (own.state() != LeaseState.LOST) {
-      List<Ticket> ahead = new ArrayList<>();
-      long revision = list(range, ahead);
+      QueueReader.Listing listing = reader.ahead(mine.position() == own.token());
+      List<Ticket> ahead = listing.tickets();
       locks.steps.succeeded(LockWait.step(request.key()));
-      ahead.removeIf(other -> other.position() > mine.position());
-      if (!ahead.contains(mine)) {
+      if (!ahead.remove(mine)) {
         break;
       }
-      range = Ticket.through(request.queue(), "", ahead.get(ahead.size() - 1).id());
-      ahead.remove(mine);
       Blockers blockers = request.rule().blockers(ahead);
       if (!blockers.block()) {
         if (own.state() == LeaseState.LOST || !stopWaiting()) {
@@ -105,7 +94,7 @@ final class TicketWait {
         }
         return own;
       }
-      if (wait.isOver() || !awaitChance(own, blockers.nearest(), revision)) {
+      if (wait.isOver() || !awaitChance(own, reader, blockers.nearest(), listing.revision())) {
         return null;
       }
     }
@@ -118,7 +107,6 @@ final class TicketWait {
     stopWaiting();
     joining = locks.leases.acquire(name, request.options());
     queues.waiting.add(joining);
-    range = wholeQueue();
     lease = wait.await(joining);
     return lease;
   }
@@ -130,40 +118,14 @@ final class TicketWait {
   }
 
   /** Returns false if the wait is over, and the store confirms that these still block. */
-  private boolean awaitChance(LeaseHandle own, Blockers nearest, long revision)
+  private boolean awaitChance(LeaseHandle own, QueueReader reader, Blockers nearest, long revision)
       throws InterruptedException {
     try (BlockerWatch watch = new BlockerWatch(queues, request, nearest, revision)) {
       wait.awaitUntilOver(watch.chance(own));
     }
-    if (!wait.isOver()) {
-      return true;
-    }
     // Unlike the whole queue, this range is short enough for many waiters that time out together.
-    List<Ticket> left = new ArrayList<>();
-    list(nearest.range(request.queue()), left);
-    return !nearest.among(left).block();
-  }
-
-  /** Adds the tickets in order of their ids, and returns their revision. */
-  private long list(Selector keys, List<Ticket> tickets) throws InterruptedException {
-    int start = Ticket.KIND.length() + request.queue().length();
-    ListOptions options = ListOptions.defaults().withoutBodies();
-    // This thread requests each page, so that no response needs the user's callback executor.
-    while (true) {
-      Page<byte[]> page = wait.await(locks.facts.raw().list(keys, options));
-      for (Fact<byte[]> fact : page.facts()) {
-        Ticket.parse(fact.key().text().substring(start), fact.createRevision())
-            .ifPresent(tickets::add);
-      }
-      if (page.next().isEmpty()) {
-        return page.revision();
-      }
-      options = options.from(page.next().get());
-    }
-  }
-
-  private Selector wholeQueue() {
-    return Selector.prefix(Ticket.KIND + request.queue());
+    return !wait.isOver()
+        || !nearest.among(reader.list(nearest.range(request.queue()), 0).tickets()).block();
   }
 
   /** Releases the ticket, unless the caller has entered with it. */
