@@ -10,6 +10,7 @@ import dev.stele.bench.load.BenchLeaseCommand;
 import dev.stele.bench.load.BenchMemberCommand;
 import dev.stele.bench.load.BenchPutCommand;
 import dev.stele.bench.load.BenchWatchCommand;
+import dev.stele.bench.locks.BenchLocksCommand;
 import dev.stele.bench.shapes.BenchShapesCommand;
 import dev.stele.cli.CommandRunner;
 import dev.stele.cli.Terminal;
@@ -34,6 +35,7 @@ import picocli.CommandLine.Command;
       BenchCompareCommand.class,
       BenchGrowthCommand.class,
       BenchLargeCommand.class,
+      BenchLocksCommand.class,
       BenchShapesCommand.class
     })
 public final class BenchCommand {
