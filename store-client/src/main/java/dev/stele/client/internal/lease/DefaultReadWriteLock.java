@@ -115,7 +115,7 @@ final class DefaultReadWriteLock implements FencedReadWriteLock {
 
     @Override
     public String newId() {
-      return Ticket.newId(locks.time.wallMicros(), mode);
+      return Ticket.newId(locks.time, mode);
     }
 
     @Override
@@ -146,7 +146,7 @@ final class DefaultReadWriteLock implements FencedReadWriteLock {
     @Override
     public String newId() {
       DefaultFencedLock.checkNotLost(write, writing, writing.status());
-      return place.sharedId(READ);
+      return place.sharedId(locks.time, READ);
     }
 
     @Override

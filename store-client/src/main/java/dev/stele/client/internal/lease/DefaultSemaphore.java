@@ -98,7 +98,7 @@ final class DefaultSemaphore implements FencedSemaphore, TicketWait.Rule {
 
   @Override
   public String newId() {
-    return Ticket.newId(locks.time.wallMicros(), mode);
+    return Ticket.newId(locks.time, mode);
   }
 
   @Override

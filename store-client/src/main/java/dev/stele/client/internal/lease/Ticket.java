@@ -2,9 +2,9 @@
 package dev.stele.client.internal.lease;
 
 import dev.stele.client.Selector;
+import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.HexFormat;
 import java.util.Optional;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -34,17 +34,21 @@ record Ticket(String id, String mode, long position) {
     return LockNames.leaseName(name, MAX_QUEUE_BYTES) + "/~" + type + "/";
   }
 
-  static String newId(long wallMicros, String mode) {
-    int random = ThreadLocalRandom.current().nextInt();
-    return digits(wallMicros) + "-" + HexFormat.of().toHexDigits(random) + "." + mode;
+  static String newId(Scheduler clock, String mode) {
+    return newId(clock.wallMicros(), clock, mode);
+  }
+
+  private static String newId(long time, Scheduler clock, String mode) {
+    int random = (int) (clock.random() * Integer.MAX_VALUE);
+    return digits(time) + "-" + HexFormat.of().toHexDigits(random) + "." + mode;
   }
 
   /**
    * The id of a ticket in the place of this one. It has the same time, and so is in the same
    * ranges.
    */
-  String sharedId(String otherMode) {
-    return newId(time(), otherMode) + "." + position;
+  String sharedId(Scheduler clock, String otherMode) {
+    return newId(time(), clock, otherMode) + "." + position;
   }
 
   /** Empty for another lease, such as a ticket of a lock whose name begins with this queue's. */
