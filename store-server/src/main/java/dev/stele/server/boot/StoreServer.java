@@ -32,7 +32,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
@@ -386,13 +385,17 @@ public final class StoreServer implements AutoCloseable {
   private static boolean isAdmitted(NodeComponents now, long nanos) throws InterruptedException {
     try {
       // On a thread of the node, because gRPC would leave thread-locals on the caller's.
-      return CompletableFuture.supplyAsync(
+      CompletableFuture<?> admission =
+          CompletableFuture.supplyAsync(
                   () -> now.reads().linearizable(nanos), now.requests().readers())
-              .thenCompose(admission -> admission)
-              // Components that were just closed no longer enforce deadlines.
-              .get(2 * READY_PROBE.toMillis(), TimeUnit.MILLISECONDS)
-          instanceof ReadIndex.Admitted;
-    } catch (TimeoutException | RejectedExecutionException lateOrClosed) {
+              .thenCompose(inner -> inner);
+      // Waiting in get would run the other tasks of the caller's pool.
+      CountDownLatch done = new CountDownLatch(1);
+      admission.whenComplete((result, failure) -> done.countDown());
+      // Components that were just closed no longer enforce deadlines.
+      return done.await(2 * READY_PROBE.toMillis(), TimeUnit.MILLISECONDS)
+          && admission.get() instanceof ReadIndex.Admitted;
+    } catch (RejectedExecutionException closed) {
       return false;
     } catch (ExecutionException e) {
       throw new IllegalStateException("cannot check the node's readiness", e.getCause());

@@ -241,7 +241,8 @@ public final class LocalCluster implements AutoCloseable {
     long deadlineNanos = Ticker.SYSTEM.nanos() + START_TIMEOUT.toNanos();
     while (Ticker.SYSTEM.nanos() - deadlineNanos < 0) {
       Proposal proposal =
-          node(awaitLeader(START_TIMEOUT)).putPermission(name, body, START_TIMEOUT).join();
+          OutsidePool.call(
+              node(awaitLeader(START_TIMEOUT)).putPermission(name, body, START_TIMEOUT)::join);
       if (proposal instanceof Proposal.Decided decided) {
         if (decided.result() instanceof Refusal refusal) {
           throw new IllegalArgumentException(name + ": " + refusal.displayMessage());
@@ -266,7 +267,8 @@ public final class LocalCluster implements AutoCloseable {
       OptionalInt leader = leader();
       if (leader.isPresent()) {
         Membership.Outcome outcome =
-            node(leader.getAsInt()).membership().change(change, deadlineNanos).join();
+            OutsidePool.call(
+                node(leader.getAsInt()).membership().change(change, deadlineNanos)::join);
         if (outcome instanceof Membership.Done) {
           return;
         }
@@ -403,7 +405,7 @@ public final class LocalCluster implements AutoCloseable {
     resume(node);
     StoreServer server = places.get(node).running().getAndSet(null);
     if (server != null) {
-      server.close();
+      OutsidePool.run(server::close);
     }
   }
 
@@ -414,7 +416,7 @@ public final class LocalCluster implements AutoCloseable {
   public void kill(int node) {
     StoreServer server = places.get(node).running().getAndSet(null);
     if (server != null) {
-      server.kill();
+      OutsidePool.run(server::kill);
       network.gone(id(node));
     }
   }
@@ -443,7 +445,8 @@ public final class LocalCluster implements AutoCloseable {
                   return wrapping.apply(store);
                 });
     Place place = places.get(node);
-    place.running().set(StoreServer.start(change.apply(place.config()), options));
+    StoreConfig config = change.apply(place.config());
+    place.running().set(OutsidePool.call(() -> StoreServer.start(config, options)));
   }
 
   /** Drops all messages from one node to another, both Raft's and calls. */
@@ -535,11 +538,12 @@ public final class LocalCluster implements AutoCloseable {
     IntStream.range(0, size()).filter(this::isPaused).forEach(this::kill);
     // Closing also takes a second per node in any case, so all nodes close in parallel.
     Executor ownThread = task -> new Thread(task, "stele-cluster-close").start();
-    CompletableFuture.allOf(
+    CompletableFuture<?> killed =
+        CompletableFuture.allOf(
             IntStream.range(0, size())
                 .mapToObj(node -> CompletableFuture.runAsync(() -> kill(node), ownThread))
-                .toArray(CompletableFuture[]::new))
-        .join();
+                .toArray(CompletableFuture[]::new));
+    OutsidePool.run(killed::join);
     try {
       DurableFiles.REAL.delete(directory);
     } catch (IOException e) {
