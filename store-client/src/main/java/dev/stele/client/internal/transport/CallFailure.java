@@ -229,7 +229,9 @@ public record CallFailure(
         case LEASE_HELD ->
             new LeaseHeldException(message, field, details.text("holder"), details.number("token"));
         case COMPACTED -> new CompactedException(message, field, details.number("floor"));
-        case WRONG_EPOCH -> new WrongEpochException(message, field);
+        case WRONG_EPOCH ->
+            new WrongEpochException(
+                field.startsWith("header") ? message + WrongEndpoints.REMEDY : message, field);
         case KIND_FULL, STORE_FULL, OVER_BUDGET, WINDOW_FULL, LIMIT_REACHED ->
             new LimitExceededException(
                 reason,

@@ -11,6 +11,11 @@ import dev.stele.proto.v1.ResponseHeader;
 public record WrongEndpoints(EpochTracker epochs, Endpoints endpoints) {
   private static final Log LOG = Log.of(WrongEndpoints.class);
 
+  /** Ends the message of an error that lasts until the application acts. */
+  static final String REMEDY =
+      ". If the store was restored, restart this program, or have it discard its cached state and"
+          + " call StoreClient.forgetEpoch()";
+
   /** The exception for a response of another cluster or epoch than the request's. */
   public static WrongEpochException mismatch(ResponseHeader header, EndpointConnection endpoint) {
     return new WrongEpochException(
@@ -20,7 +25,8 @@ public record WrongEndpoints(EpochTracker epochs, Endpoints endpoints) {
             + header.getEpoch()
             + " ("
             + endpoint
-            + ")",
+            + ")"
+            + REMEDY,
         "header");
   }
 

@@ -265,7 +265,9 @@ final class RestoredClusterTest {
     assertWrongEpoch(old.leases().release(lease));
     assertWrongEpoch(watch.closed());
     assertWrongEpoch(old.leader("any"));
-    assertThatThrownBy(old.lock("any")::lock).isInstanceOf(WrongEpochException.class);
+    assertThatThrownBy(old.lock("any")::lock)
+        .isInstanceOf(WrongEpochException.class)
+        .hasMessageContaining("forgetEpoch()");
     assertThat(replicas(fresh, "prod/web", ReadMode.linearizable())).isEqualTo(2);
   }
 
@@ -322,6 +324,7 @@ final class RestoredClusterTest {
 
   private static void assertWrongEpoch(CompletableFuture<?> asked) {
     assertThatThrownBy(() -> asked.get(30, TimeUnit.SECONDS))
-        .hasCauseInstanceOf(WrongEpochException.class);
+        .hasCauseInstanceOf(WrongEpochException.class)
+        .hasMessageContaining("forgetEpoch()");
   }
 }
