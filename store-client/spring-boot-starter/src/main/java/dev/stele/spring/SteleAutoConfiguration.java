@@ -7,6 +7,7 @@ import dev.stele.spring.internal.HealthDetails;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
@@ -37,6 +38,11 @@ public class SteleAutoConfiguration {
     observations.ifUnique(builder::observationRegistry);
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     return builder.build();
+  }
+
+  @Bean
+  static ShutdownOrder steleShutdownOrder(ConfigurableListableBeanFactory beans) {
+    return new ShutdownOrder(beans);
   }
 
   @Bean

@@ -14,7 +14,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * The result of a health check, independent of the Spring Boot version. A standby is healthy, and
@@ -25,18 +27,7 @@ import java.util.concurrent.TimeUnit;
  */
 record SteleHealth(boolean up, Map<String, Object> details) {
   static SteleHealth check(StoreClient client, SteleLifecycle lifecycle, Duration timeout) {
-    ConnectionStatus late =
-        new ConnectionStatus(
-            ConnectionStatus.State.UNREACHABLE,
-            Optional.empty(),
-            Optional.empty(),
-            Optional.of(
-                "no node responded within stele.health-timeout (" + timeout.toMillis() + " ms)"));
-    ConnectionStatus connection =
-        client
-            .connectionStatus()
-            .completeOnTimeout(late, timeout.toMillis(), TimeUnit.MILLISECONDS)
-            .join();
+    ConnectionStatus connection = connection(client, timeout);
     boolean up = connection.isConnected();
     Map<String, Object> details = new LinkedHashMap<>();
     details.put("connection", connection.state().name());
@@ -60,6 +51,25 @@ record SteleHealth(boolean up, Map<String, Object> details) {
     details.put("controllers", controllers);
     details.put("electors", electors);
     return new SteleHealth(up, details);
+  }
+
+  private static ConnectionStatus connection(StoreClient client, Duration timeout) {
+    String problem;
+    try {
+      return client.connectionStatus().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException e) {
+      problem = "no node responded within stele.health-timeout (" + timeout.toMillis() + " ms)";
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      problem = "the health check was interrupted";
+    } catch (ExecutionException e) {
+      problem = String.valueOf(e.getCause());
+    }
+    return new ConnectionStatus(
+        ConnectionStatus.State.UNREACHABLE,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.of(problem));
   }
 
   private static Map<String, Object> describe(ControllerStatus status) {

@@ -10,10 +10,11 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.context.SmartLifecycle;
@@ -31,7 +32,7 @@ public final class SteleLifecycle implements SmartLifecycle {
   private final Observer observer;
   private final Map<String, Controller> controllers = new ConcurrentHashMap<>();
   private final Map<String, Elector> electors = new ConcurrentHashMap<>();
-  private CompletableFuture<Void> stopped = new CompletableFuture<>();
+  private Semaphore stopped = new Semaphore(0);
   private volatile boolean running;
 
   /** Keeps Micrometer, which is optional, out of this class. */
@@ -103,8 +104,8 @@ public final class SteleLifecycle implements SmartLifecycle {
   /** The client's threads are daemons, so an application without a web server would exit. */
   private void keepJvmAlive() {
     if (!controllers.isEmpty() || !electors.isEmpty()) {
-      stopped = new CompletableFuture<>();
-      Thread thread = new Thread(stopped::join, "stele-keep-alive");
+      stopped = new Semaphore(0);
+      Thread thread = new Thread(stopped::acquireUninterruptibly, "stele-keep-alive");
       thread.setDaemon(false);
       thread.start();
     }
@@ -164,18 +165,36 @@ public final class SteleLifecycle implements SmartLifecycle {
     List<Runnable> closes = new ArrayList<>();
     controllers.values().forEach(controller -> closes.add(controller::close));
     electors.values().forEach(elector -> closes.add(elector::close));
-    Executor ownThread = task -> new Thread(task, "stele-stop").start();
     try {
-      CompletableFuture.allOf(
-              closes.stream()
-                  .map(close -> CompletableFuture.runAsync(close, ownThread))
-                  .toArray(CompletableFuture[]::new))
-          .join();
+      runAll(closes);
     } finally {
       controllers.clear();
       electors.clear();
-      stopped.complete(null);
+      stopped.release();
       running = false;
+    }
+  }
+
+  /** Joins no future, because that could run the caller's other tasks on this thread. */
+  private static void runAll(List<Runnable> closes) {
+    Semaphore ended = new Semaphore(0);
+    Queue<Throwable> failures = new ConcurrentLinkedQueue<>();
+    for (Runnable close : closes) {
+      Runnable task =
+          () -> {
+            try {
+              close.run();
+            } catch (RuntimeException | Error e) {
+              failures.add(e);
+            } finally {
+              ended.release();
+            }
+          };
+      new Thread(task, "stele-stop").start();
+    }
+    ended.acquireUninterruptibly(closes.size());
+    if (!failures.isEmpty()) {
+      throw new IllegalStateException("cannot stop a controller or an elector", failures.peek());
     }
   }
 }

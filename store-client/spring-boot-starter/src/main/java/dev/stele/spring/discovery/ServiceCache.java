@@ -50,23 +50,23 @@ final class ServiceCache implements HealthDetails, SmartLifecycle, AutoCloseable
       Duration timeout,
       ApplicationEventPublisher events) {
     InformerBuilder builder = client.informer().select(Kinds.ENDPOINT, "").select(Kinds.MEMBER, "");
-    CompletableFuture<Long> revision = CompletableFuture.completedFuture(0L);
-    if (StringUtils.hasText(directory)) {
+    boolean onDisk = StringUtils.hasText(directory);
+    if (onDisk) {
       builder.cache(Path.of(directory));
-      // The disk copy may be days old, so catch up first if the store responds.
-      revision =
-          client
-              .facts()
-              .get(FactKey.of(Kinds.MEMBER, "any"))
-              .handle((got, failure) -> failure == null ? got.info().revision() : 0L);
     }
     this.events = events;
     informer = builder.start();
+    // The disk copy may be days old, so catch up first if the store responds.
+    CompletableFuture<InformerView> loaded =
+        onDisk
+            ? client
+                .facts()
+                .get(FactKey.of(Kinds.MEMBER, "any"))
+                .handle((got, failure) -> failure == null ? got.info().revision() : 0L)
+                .thenCompose(informer::atLeast)
+            : informer.atLeast(0);
     started =
-        revision
-            .thenCompose(informer::atLeast)
-            .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
-            .handle((view, failure) -> this);
+        loaded.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).handle((view, failure) -> this);
   }
 
   /**

@@ -8,18 +8,23 @@ import dev.stele.client.Facts;
 import dev.stele.client.FencedLock;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Operation;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import net.javacrumbs.shedlock.support.LockException;
 import org.springframework.util.ConcurrentLruCache;
 
@@ -31,6 +36,12 @@ import org.springframework.util.ConcurrentLruCache;
 final class JobLocks {
   static final FactKind<String> KIND = Kinds.json("shedlock");
   private static final int MAX_OBSERVED_LOCKS = 1_024;
+
+  /** The most locks that one transaction deletes. */
+  private static final int BATCH = 100;
+
+  private static final Set<Reason> FULL =
+      Set.of(Reason.KIND_FULL, Reason.STORE_FULL, Reason.LIMIT_REACHED);
 
   private final Facts facts;
   private final String prefix;
@@ -110,33 +121,83 @@ final class JobLocks {
 
   /** Without this, a name that is never used again would keep its fact. */
   void deleteExpired() {
-    long nowMillis = nowMillis();
-    List<Fact<String>> expired = new ArrayList<>();
+    try {
+      deleteExpiredAt(nowMillis());
+    } catch (LimitExceededException e) {
+      if (!isFull(e)) {
+        throw e;
+      }
+      deleteExpiredWithoutClock();
+    }
+  }
+
+  /** Whether a write was refused for lack of space in the kind, the tenant or the store. */
+  static boolean isFull(RuntimeException failure) {
+    return failure instanceof LimitExceededException limit && FULL.contains(limit.reason());
+  }
+
+  /**
+   * There is no space for the clock's fact. The time of the latest change is not ahead of the
+   * clock, but stands still in an idle store, so this also times the shortest locks itself.
+   */
+  private void deleteExpiredWithoutClock() {
+    long revision = await(facts.get(clock)).info().revision();
+    deleteExpiredAt(await(facts.timeOf(revision)).time().map(Instant::toEpochMilli).orElse(0L));
+    delete(
+        list(lock -> true).stream()
+            .map(fact -> Map.entry(parse(fact).forMillis(), fact))
+            .sorted(Map.Entry.comparingByKey())
+            .map(Map.Entry::getValue)
+            .limit(BATCH)
+            .filter(this::wasSeenForItsDuration)
+            .toList());
+  }
+
+  private void deleteExpiredAt(long nowMillis) {
+    delete(list(lock -> lock.isExpiredAt(nowMillis)));
+  }
+
+  private List<Fact<String>> list(Predicate<JobLock> wanted) {
+    List<Fact<String>> found = new ArrayList<>();
     await(
         facts.forEach(
             KIND,
             prefix,
             ListOptions.defaults(),
-            fact ->
-                JobLock.of(fact)
-                    .filter(lock -> lock.isExpiredAt(nowMillis))
-                    .ifPresent(lock -> expired.add(fact))));
-    expired.forEach(fact -> commit(unchanged(fact), Operation.delete(fact.key())));
+            fact -> JobLock.of(fact).filter(wanted).ifPresent(lock -> found.add(fact))));
+    return found;
+  }
+
+  /** Deletes those locks that have not changed. */
+  private void delete(List<Fact<String>> locks) {
+    for (int from = 0; from < locks.size(); from += BATCH) {
+      List<Fact<String>> batch = locks.subList(from, Math.min(locks.size(), from + BATCH));
+      Compare[] conditions = batch.stream().map(JobLocks::unchanged).toArray(Compare[]::new);
+      Operation[] deletes =
+          batch.stream().map(fact -> Operation.delete(fact.key())).toArray(Operation[]::new);
+      if (!await(facts.txn().when(conditions).then(deletes).commit()).succeeded()) {
+        batch.forEach(fact -> commit(unchanged(fact), Operation.delete(fact.key())));
+      }
+    }
   }
 
   private Optional<Fact<String>> own(FactKey<String> key, String holder) {
     return await(facts.get(key)).fact().filter(fact -> parse(fact).holder().equals(holder));
   }
 
+  private boolean isExpired(Fact<String> fact) {
+    return wasSeenForItsDuration(fact) || parse(fact).isExpiredAt(nowMillis());
+  }
+
   /**
    * The cluster's wall clock stands still after it was set back. A lock that this process has seen
    * unchanged for its whole duration, plus 0.1% for drift, has expired all the same.
    */
-  private boolean isExpired(Fact<String> fact) {
+  private boolean wasSeenForItsDuration(Fact<String> fact) {
     JobLock lock = parse(fact);
     long seenAtNanos = firstSeenNanos.get(fact);
     long seenMillis = TimeUnit.NANOSECONDS.toMillis(nanoTime.getAsLong() - seenAtNanos);
-    return seenMillis - seenMillis / 1_000 > lock.forMillis() || lock.isExpiredAt(nowMillis());
+    return seenMillis - seenMillis / 1_000 > lock.forMillis();
   }
 
   /** Only a write reads the cluster's wall clock. */

@@ -3,7 +3,6 @@ package dev.stele.spring.lock;
 
 import dev.stele.client.StoreClient;
 import java.time.Duration;
-import java.util.List;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -17,7 +16,6 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.integration.support.locks.LockRegistry;
-import org.springframework.scheduling.TaskScheduler;
 
 /**
  * Creates ShedLock's lock provider and Spring Integration's lock registry. Each is off until its
@@ -62,11 +60,6 @@ public class SteleLockAutoConfiguration {
     SteleLockProvider steleLockProvider(StoreClient store, ProviderProperties properties) {
       return new SteleLockProvider(store, properties.namespace());
     }
-
-    @Bean
-    static BeanFactoryPostProcessor steleLockProvidersCloseAfterSchedulers() {
-      return closeAfterSchedulers(SteleLockProvider.class);
-    }
   }
 
   @Configuration(proxyBeanMethods = false)
@@ -79,24 +72,6 @@ public class SteleLockAutoConfiguration {
     SteleLockRegistry steleLockRegistry(StoreClient store, RegistryProperties properties) {
       return new SteleLockRegistry(store, properties.prefix(), properties.ttl());
     }
-
-    @Bean
-    static BeanFactoryPostProcessor steleLockRegistriesCloseAfterSchedulers() {
-      return closeAfterSchedulers(SteleLockRegistry.class);
-    }
-  }
-
-  /** A closing scheduler waits for its jobs or interrupts them. They need the client to unlock. */
-  private static BeanFactoryPostProcessor closeAfterSchedulers(Class<?> adapter) {
-    return beans -> {
-      for (Class<?> type : List.of(StoreClient.class, adapter)) {
-        for (String needed : beans.getBeanNamesForType(type, false, false)) {
-          for (String scheduler : beans.getBeanNamesForType(TaskScheduler.class, false, false)) {
-            beans.registerDependentBean(needed, scheduler);
-          }
-        }
-      }
-    };
   }
 
   @Bean

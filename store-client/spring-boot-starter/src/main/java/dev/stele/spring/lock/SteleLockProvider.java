@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
@@ -53,6 +53,10 @@ import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
  */
 public final class SteleLockProvider implements ExtensibleLockProvider, DisposableBean {
   static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(1);
+
+  /** While a limit refuses locks, only a cleanup can let jobs run again. */
+  static final Duration URGENT_CLEANUP_INTERVAL = Duration.ofSeconds(5);
+
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
   private static final Logger LOG = LoggerFactory.getLogger(SteleLockProvider.class);
 
@@ -61,7 +65,9 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
   private final StoreClient store;
   private final JobLocks locks;
   private final LongSupplier nanoTime;
-  private final AtomicLong nextCleanupNanos;
+  private final RestoreLog restores = new RestoreLog(LOG);
+  private final AtomicBoolean cleaning = new AtomicBoolean();
+  private volatile long cleanedNanos;
   private final ScheduledThreadPoolExecutor background;
 
   /**
@@ -79,7 +85,7 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
     this.store = store;
     this.locks = new JobLocks(store.facts(), namespace, nanoTime);
     this.nanoTime = nanoTime;
-    this.nextCleanupNanos = new AtomicLong(nanoTime.getAsLong());
+    this.cleanedNanos = nanoTime.getAsLong() - CLEANUP_INTERVAL.toNanos();
     CustomizableThreadFactory threads = new CustomizableThreadFactory("stele-shedlock-");
     threads.setDaemon(true);
     background = new ScheduledThreadPoolExecutor(0, threads);
@@ -94,10 +100,9 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
   @Override
   public Optional<SimpleLock> lock(LockConfiguration configuration) {
     Held lock = new Held(configuration, host + "/" + UUID.randomUUID());
+    boolean acquired;
     try {
-      if (!locks.acquire(lock.key, lock.holder, millis(configuration.getLockAtMostFor()))) {
-        return Optional.empty();
-      }
+      acquired = locks.acquire(lock.key, lock.holder, millis(configuration.getLockAtMostFor()));
     } catch (SteleException e) {
       if (e.mayHaveHappened()) {
         // The job will not run, so its lock must not block the other instances.
@@ -105,11 +110,11 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
       }
       throw lock.failure("acquire", e);
     }
-    long now = nanoTime.getAsLong();
-    long due = nextCleanupNanos.get();
-    if (now - due >= 0 && nextCleanupNanos.compareAndSet(due, now + CLEANUP_INTERVAL.toNanos())) {
-      background.execute(this::cleanUp);
+    restores.succeeded();
+    if (!acquired) {
+      return Optional.empty();
     }
+    cleanUpEvery(CLEANUP_INTERVAL);
     held.locked();
     return Optional.of(lock);
   }
@@ -120,6 +125,21 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
     held.awaitNone();
   }
 
+  private void noteFailure(RuntimeException failure) {
+    restores.failed(failure);
+    if (JobLocks.isFull(failure)) {
+      cleanUpEvery(URGENT_CLEANUP_INTERVAL);
+    }
+  }
+
+  private void cleanUpEvery(Duration interval) {
+    long now = nanoTime.getAsLong();
+    if (now - cleanedNanos >= interval.toNanos() && cleaning.compareAndSet(false, true)) {
+      cleanedNanos = now;
+      background.execute(this::cleanUp);
+    }
+  }
+
   private void cleanUp() {
     try {
       locks.deleteExpired();
@@ -127,6 +147,8 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
       if (!isClosed()) {
         LOG.warn("cannot delete expired ShedLock locks, and will try again: {}", e.getMessage());
       }
+    } finally {
+      cleaning.set(false);
     }
   }
 
@@ -203,6 +225,7 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
             try {
               locks.release(key, holder, afterMillis);
             } catch (RuntimeException e) {
+              noteFailure(e);
               if (isTemporary(e) && !isClosed()) {
                 releaseLater(afterMillis);
               } else {
@@ -214,6 +237,7 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
     }
 
     LockException failure(String action, SteleException cause) {
+      noteFailure(cause);
       return new LockException(
           "cannot " + action + " the lock " + key.text() + ": " + cause.getMessage(), cause);
     }

@@ -29,6 +29,7 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
   private static final Logger LOG = LoggerFactory.getLogger(SteleLockRegistry.class);
 
   private final HeldLocks held = new HeldLocks();
+  private final RestoreLog restores = new RestoreLog(LOG);
   private final StoreClient store;
   private final String prefix;
   private final Duration ttl;
@@ -69,6 +70,10 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
     held.awaitNone();
   }
 
+  private interface Attempt<E extends Exception> {
+    boolean acquires() throws E;
+  }
+
   private final class RegistryLock implements Lock {
     private final FencedLock lock;
     private volatile boolean failing;
@@ -79,19 +84,25 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
 
     @Override
     public void lock() {
-      lock.lock();
-      count(true);
+      acquire(
+          () -> {
+            lock.lock();
+            return true;
+          });
     }
 
     @Override
     public void lockInterruptibly() throws InterruptedException {
-      lock.lockInterruptibly();
-      count(true);
+      acquire(
+          () -> {
+            lock.lockInterruptibly();
+            return true;
+          });
     }
 
     @Override
     public boolean tryLock() {
-      return count(lock.tryLock());
+      return acquire(lock::tryLock);
     }
 
     @Override
@@ -101,7 +112,7 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
           throw new CannotAcquireLockException(
               "the " + lock + " was not renewed for two thirds of its TTL, and is about to expire");
         }
-        boolean acquired = count(lock.tryLock(time, unit));
+        boolean acquired = acquire(() -> lock.tryLock(time, unit));
         failing = false;
         return acquired;
       } catch (SteleException | LockLostException | CannotAcquireLockException e) {
@@ -114,7 +125,15 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
       }
     }
 
-    private boolean count(boolean acquired) {
+    private <E extends Exception> boolean acquire(Attempt<E> attempt) throws E {
+      boolean acquired;
+      try {
+        acquired = attempt.acquires();
+      } catch (SteleException e) {
+        restores.failed(e);
+        throw e;
+      }
+      restores.succeeded();
       if (acquired && lock.holdCount() == 1) {
         held.locked();
       }

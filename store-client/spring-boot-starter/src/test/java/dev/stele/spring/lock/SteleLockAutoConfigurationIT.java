@@ -5,14 +5,19 @@ import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.client.ConnectionStatus;
 import dev.stele.client.StoreClient;
 import dev.stele.server.testing.StoreExtension;
 import dev.stele.spring.SteleAutoConfiguration;
+import dev.stele.spring.SteleClientCustomizer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
@@ -23,12 +28,19 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.scheduling.concurrent.ThreadPoolExecutorFactoryBean;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
 @Tag("integration")
@@ -104,6 +116,70 @@ final class SteleLockAutoConfigurationIT {
         .withBean(ThreadPoolTaskScheduler.class, () -> scheduler)
         .run(context -> running.set(context.getBean(LockProvider.class).lock(job).orElseThrow()));
     enabled.run(context -> context.getBean(LockProvider.class).lock(job).orElseThrow().unlock());
+  }
+
+  /** All are created before the client, so Spring by itself would close them after it. */
+  @Configuration(proxyBeanMethods = false)
+  @SuppressWarnings("serial") // never serialized
+  static class Executors {
+    final Map<String, Boolean> clientWasOpen = new TreeMap<>();
+    final AtomicReference<StoreClient> client = new AtomicReference<>();
+
+    private void closing(String executor) {
+      ConnectionStatus status = client.get().connectionStatus().join();
+      clientWasOpen.put(executor, status.state() != ConnectionStatus.State.CLOSED);
+    }
+
+    private ThreadPoolTaskExecutor executor(String name) {
+      return new ThreadPoolTaskExecutor() {
+        @Override
+        public void destroy() {
+          closing(name);
+          super.destroy();
+        }
+      };
+    }
+
+    @Bean
+    Object ofHiddenType() {
+      return executor("hidden");
+    }
+
+    @Bean
+    ThreadPoolExecutorFactoryBean fromFactory() {
+      return new ThreadPoolExecutorFactoryBean() {
+        @Override
+        public void destroy() {
+          closing("factory");
+          super.destroy();
+        }
+      };
+    }
+
+    @Bean
+    ThreadPoolTaskExecutor callbacks() {
+      return executor("callbacks");
+    }
+
+    @Bean
+    SteleClientCustomizer useCallbacks(@Qualifier("callbacks") Executor callbacks) {
+      return builder -> builder.callbackExecutor(callbacks);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theClientClosesAfterEveryExecutor(boolean withAdapters) {
+    AtomicReference<Executors> executors = new AtomicReference<>();
+    (withAdapters ? enabled : runner)
+        .withUserConfiguration(Executors.class)
+        .run(
+            context -> {
+              executors.set(context.getBean(Executors.class));
+              executors.get().client.set(context.getBean(StoreClient.class));
+            });
+    assertThat(executors.get().clientWasOpen)
+        .isEqualTo(Map.of("hidden", true, "factory", true, "callbacks", true));
   }
 
   @Test

@@ -7,8 +7,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.Keys;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Operation;
 import dev.stele.client.StoreClient;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.kind.KindPolicy;
 import dev.stele.server.testing.ClientLink;
 import dev.stele.server.testing.StoreExtension;
 import java.time.Duration;
@@ -20,6 +25,7 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -30,6 +36,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("integration")
@@ -164,6 +171,63 @@ final class SteleLockProviderIT {
     assertThat(provider.lock(other)).isPresent();
     eventually(() -> stored().isEmpty());
     assertThat(provider.lock(other)).isEmpty();
+  }
+
+  /** Without its fact, the clock cannot be read in a full kind. */
+  @ParameterizedTest
+  @CsvSource({"true, true", "false, true", "false, false"})
+  void expiredLocksAreDeletedFromAFullKind(boolean hasClock, boolean expiredAtLastChange) {
+    store.facts().put(Keys.kind("shedlock"), KindPolicy.json()).join();
+    if (hasClock) {
+      store.facts().put(FactKey.of(JobLocks.KIND, namespace + "/clock"), "{}").join();
+    }
+    String live = new JobLock("live", JobLock.THIS_WRITE, JobLock.MAX_MILLIS).json();
+    store.facts().put(key, live).join();
+    String old = new JobLock("old", expiredAtLastChange ? 1 : JobLock.THIS_WRITE, 1).json();
+    store
+        .facts()
+        .txn()
+        .then(
+            IntStream.range(0, 120)
+                .mapToObj(i -> Operation.put(FactKey.of(JobLocks.KIND, key.name() + i), old))
+                .toArray(Operation[]::new))
+        .commit()
+        .join();
+    LockConfiguration next = new LockConfiguration(Instant.EPOCH, "next", DAY, ZERO);
+    store.facts().put(Keys.kind("shedlock"), KindPolicy.json().withMaxFacts(count(""))).join();
+    try {
+      assertThatThrownBy(() -> provider.lock(next))
+          .hasCauseInstanceOf(LimitExceededException.class);
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .ignoreException(LockException.class)
+          .until(
+              () -> {
+                nanos.addAndGet(SteleLockProvider.URGENT_CLEANUP_INTERVAL.toNanos());
+                return provider.lock(next).isPresent();
+              });
+      // The live lock, the new one and the clock.
+      eventually(
+          () -> {
+            nanos.addAndGet(SteleLockProvider.CLEANUP_INTERVAL.toNanos());
+            provider
+                .lock(new LockConfiguration(Instant.EPOCH, "brief", DAY, ZERO))
+                .orElseThrow()
+                .unlock();
+            return count(namespace) == 3;
+          });
+      assertThat(stored().map(Fact::body)).contains(live);
+    } finally {
+      store.facts().put(Keys.kind("shedlock"), KindPolicy.json()).join();
+    }
+  }
+
+  private long count(String prefix) {
+    return store
+        .facts()
+        .forEach(JobLocks.KIND, prefix, ListOptions.defaults(), fact -> {})
+        .join()
+        .count();
   }
 
   @Test
