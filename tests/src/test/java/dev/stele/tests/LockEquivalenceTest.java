@@ -100,6 +100,10 @@ final class LockEquivalenceTest {
     assertThat(expected).contains("counted " + (TASKS + 4) + " with 1 holds");
     assertThat(new Programs(runner, () -> locker.lock(unique(), TTL)).results())
         .isEqualTo(expected);
+    assertThat(
+            new Programs(runner, () -> locker.readWriteLock(unique(), TTL).writeLock()).results())
+        .as("a write lock")
+        .isEqualTo(expected);
   }
 
   @Test
