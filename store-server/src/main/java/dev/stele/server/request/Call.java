@@ -72,6 +72,7 @@ public final class Call extends StageClock {
   public Call step(Request part, long partDeadlineNanos) {
     Call step = new Call(source, part, partDeadlineNanos, ticker, root);
     step.batchable = batchable;
+    step.waits = waits;
     return step;
   }
 

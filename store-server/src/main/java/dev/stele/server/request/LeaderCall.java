@@ -122,7 +122,9 @@ public final class LeaderCall<R> implements Runnable {
       return;
     }
     then(
-        call.request().<R>forward(call, leader),
+        repeat == Repeat.READ || call.waitsAtLeader()
+            ? forwardUntilDeposed(leader)
+            : call.request().<R>forward(call, leader),
         forwarded -> {
           if (forwarded instanceof Forwarded.Answered<R> answered) {
             leaderAnswered(answered.answer());
@@ -131,6 +133,29 @@ public final class LeaderCall<R> implements Runnable {
             findLeaderAgain(not.message());
           }
         });
+  }
+
+  /**
+   * Stops waiting for {@code leader} when it is deposed. Other writes stay, because a leader that
+   * was only paused still tells whether they took effect.
+   */
+  private CompletableFuture<Forwarded<R>> forwardUntilDeposed(NodeAddress leader) {
+    Call attempt = call.step(call.request(), call.deadlineNanos());
+    call.onCancel(attempt::cancel);
+    CompletableFuture<Forwarded<R>> response = call.request().forward(attempt, leader);
+    Runnable giveUp =
+        () -> {
+          String why =
+              "the call was forwarded to "
+                  + leader.id()
+                  + ", which no longer leads and has not responded";
+          Failure unknown = context.withLeader(Failure.of(Reason.OUTCOME_UNKNOWN, why));
+          if (response.complete(new Forwarded.Answered<>(new CallResult.Failed<>(unknown)))) {
+            attempt.cancel();
+          }
+        };
+    retry.deposed().watch(leader.id(), response, giveUp);
+    return response;
   }
 
   private void leaderAnswered(CallResult<R> answer) {

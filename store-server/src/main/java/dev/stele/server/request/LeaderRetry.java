@@ -7,6 +7,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Wakes the calls that wait for a leader, each after its retry delay. A node that is stopping
@@ -17,10 +18,19 @@ public final class LeaderRetry {
   private static final String STOPPING = "this node is stopping";
 
   private final ScheduledExecutorService timer;
+  private final DeposedLeaders deposed;
   private volatile boolean stopping;
 
-  public LeaderRetry(ScheduledExecutorService timer) {
+  /**
+   * @param leader the id of the leader, if this node knows it
+   */
+  public LeaderRetry(ScheduledExecutorService timer, Supplier<Optional<String>> leader) {
     this.timer = timer;
+    this.deposed = new DeposedLeaders(timer, leader);
+  }
+
+  DeposedLeaders deposed() {
+    return deposed;
   }
 
   /** Refuses new calls that find no leader, and waiting calls at their next retry. */

@@ -41,7 +41,7 @@ public final class RequestLayer implements AutoCloseable {
   private final ThreadPoolExecutor checker = pool("stele-checker-", 1);
   private final ScheduledThreadPoolExecutor timer =
       new ScheduledThreadPoolExecutor(1, WorkerThread.numbered("stele-leader-retry-"));
-  private final LeaderRetry retry = new LeaderRetry(timer);
+  private final LeaderRetry retry;
   private final GcHistory gc = GcHistory.ofJvm();
   private final MemoryBudget memory;
   private final MemoryMonitor monitor;
@@ -70,6 +70,7 @@ public final class RequestLayer implements AutoCloseable {
       SupportInfo support) {
     this.context = context;
     this.support = support;
+    retry = new LeaderRetry(timer, () -> context.leadership().standing().leader());
     readers = pool("stele-reader-", readerThreads);
     // Scans leave the other CPUs to writes and small reads.
     pageReaders = pool("stele-page-reader-", Math.max(1, readerThreads / 2));

@@ -193,7 +193,7 @@ final class RoutingTest {
   @Test
   void slowBodyValidationDoesNotBlockOtherWrites() {
     List<Runnable> onChecker = new ArrayList<>();
-    WriteRouter router = router(new LeaderRetry(new HeldTimer()), onChecker::add);
+    WriteRouter router = router(new LeaderRetry(new HeldTimer(), Optional::empty), onChecker::add);
     standing = new Leadership.Standing(Leadership.Role.LEADER, 1, Optional.of("n1"), true, 0, 0);
     Put policy =
         new Put(
@@ -222,7 +222,7 @@ final class RoutingTest {
   @Test
   void shutdownFailsWritesWaitingForLeader() {
     HeldTimer timer = new HeldTimer();
-    LeaderRetry waits = new LeaderRetry(timer);
+    LeaderRetry waits = new LeaderRetry(timer, Optional::empty);
     WriteRouter router = router(waits);
     CompletableFuture<CallResult<PutResponse>> waiting = write(router, 10);
     assertThat(waiting).isNotDone();
@@ -240,7 +240,8 @@ final class RoutingTest {
   void writesDoNotWaitForALeaderAtAStalledNode() {
     HeldTimer timer = new HeldTimer();
     health = new Health(Optional.of("the disk hangs"), true, Optional.empty());
-    CompletableFuture<CallResult<PutResponse>> refused = write(router(new LeaderRetry(timer)), 10);
+    CompletableFuture<CallResult<PutResponse>> refused =
+        write(router(new LeaderRetry(timer, Optional::empty)), 10);
     assertThat(refused).isDone();
     assertThat(reason(refused)).isEqualTo(Reason.NO_QUORUM);
     timer.shutdownNow();
