@@ -11,12 +11,16 @@ import dev.stele.server.transport.http.Routes;
 import dev.stele.server.transport.http.Site;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 
 /** What the API listener serves: gRPC only, with the headers by which nodes authenticate. */
 final class GrpcSite implements JsonDialect {
+  private static final List<Metadata.Key<String>> OPTIONS =
+      List.of(InboundCall.HAS_LEADER, InboundCall.ORDER);
+
   private static final Reply ONLY_GRPC =
       Reply.text(415, "this is api.listen, which serves gRPC: the JSON API is at web.listen");
 
@@ -35,8 +39,9 @@ final class GrpcSite implements JsonDialect {
         metadata.put(key, value);
       }
     }
-    head.header(InboundCall.HAS_LEADER.name())
-        .ifPresent(value -> metadata.put(InboundCall.HAS_LEADER, value));
+    for (Metadata.Key<String> key : OPTIONS) {
+      head.header(key.name()).ifPresent(value -> metadata.put(key, value));
+    }
     return metadata;
   }
 

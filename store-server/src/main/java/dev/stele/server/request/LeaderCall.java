@@ -33,23 +33,12 @@ public final class LeaderCall<R> implements Runnable {
   private final Duration pollInterval;
   private final CompletableFuture<CallResult<R>> outcome = new CompletableFuture<>();
 
-  /**
-   * Why the outcome of an earlier attempt is unknown; empty if no attempt may have changed
-   * anything. Only with {@link Repeat#IDEMPOTENT}.
-   */
-  private volatile String unknownAttempt = "";
-
   /** Whether the call may be retried when the outcome of an earlier attempt is unknown. */
   public enum Repeat {
-    /** No. The leader's decision is final, and a lost response is an unknown outcome. */
+    /** No: the earlier attempt could arrive late, and undo another call. */
     NEVER,
     /** Yes, because it changes nothing. */
-    READ,
-    /**
-     * Yes, because it is idempotent. A later leader's refusal does not prove that the earlier
-     * attempt changed nothing, so the outcome is then unknown.
-     */
-    IDEMPOTENT
+    READ
   }
 
   /**
@@ -164,13 +153,8 @@ public final class LeaderCall<R> implements Runnable {
         && refused.isNotLeader()
         && mayResend()) {
       findLeaderAgain("the call was forwarded to a node that is no longer the leader");
-    } else if (repeat == Repeat.NEVER) {
-      outcome.complete(answer);
-    } else if (answer instanceof CallResult.Failed<R> lost) {
-      unknownAttempt = repeat == Repeat.IDEMPOTENT ? lost.failure().message() : "";
+    } else if (repeat == Repeat.READ && answer instanceof CallResult.Failed<R> lost) {
       findLeaderAgain(lost.failure().message());
-    } else if (answer instanceof CallResult.PassedFailure<R> refused && !unknownAttempt.isEmpty()) {
-      outcome.complete(new CallResult.Failed<>(unknown(refused.message())));
     } else {
       outcome.complete(answer);
     }
@@ -200,19 +184,12 @@ public final class LeaderCall<R> implements Runnable {
 
   /** Answers the caller with {@code failure}, even if another node could serve the call. */
   void fail(Failure failure) {
-    outcome.complete(
-        new CallResult.Failed<>(unknownAttempt.isEmpty() ? failure : unknown(failure.message())));
+    outcome.complete(new CallResult.Failed<>(failure));
   }
 
   /** The same, and includes the leader's address. */
   void fail(Reason reason, String message) {
     fail(context.withLeader(Failure.of(reason, message)));
-  }
-
-  private Failure unknown(String last) {
-    return Failure.of(
-        Reason.OUTCOME_UNKNOWN,
-        unknownAttempt.equals(last) ? unknownAttempt : unknownAttempt + "; then: " + last);
   }
 
   /**

@@ -2,6 +2,7 @@
 package dev.stele.server.request;
 
 import dev.stele.server.port.NodeAddress;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -15,6 +16,11 @@ public interface Request {
   /** Whether the client prefers an error to waiting while this node has no leader. */
   default boolean needsLeader() {
     return false;
+  }
+
+  /** The text of its {@link CallOrder.Tag}, if the client sent one. */
+  default Optional<String> order() {
+    return Optional.empty();
   }
 
   /**

@@ -51,6 +51,7 @@ public final class RequestLayer implements AutoCloseable {
   private final WriteRouter waitingWrites;
   private final ReadExecutor reads;
   private final MemberReports memberReports;
+  private final CallOrder order;
   private final SlowCalls slowCalls;
   private final CallTiming timing;
   private final SupportInfo support;
@@ -91,6 +92,7 @@ public final class RequestLayer implements AutoCloseable {
     memberReports =
         new MemberReports(context.log(), context.reports(), context.ticker(), context.meters());
 
+    order = new CallOrder(context.ticker(), () -> context.leadership().term());
     slowCalls = new SlowCalls(context.selfId(), slow, context.meters(), gc);
     timing = new CallTiming(slow.isZero() ? null : slowCalls, tracer);
   }
@@ -122,6 +124,10 @@ public final class RequestLayer implements AutoCloseable {
 
   public ReadExecutor reads() {
     return reads;
+  }
+
+  public CallOrder order() {
+    return order;
   }
 
   public MemberReports memberReports() {

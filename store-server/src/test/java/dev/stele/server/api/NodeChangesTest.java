@@ -69,7 +69,7 @@ final class NodeChangesTest {
   }
 
   @Test
-  void rejectionDoesNotHideEarlierUnknownOutcome() throws IOException {
+  void followerDoesNotRepeatAChangeWithAnUnknownOutcome() throws IOException {
     node.membership.silent = true;
     try (TestNode next = TestNode.formed("n2", node.address())) {
       next.standing = TestNode.following(Optional.of("n1"));
@@ -80,7 +80,7 @@ final class NodeChangesTest {
       next.standing = TestNode.leading("n2");
       node.server().kill();
       assertThat(refused.join().reason()).isEqualTo(Reason.OUTCOME_UNKNOWN);
-      assertThat(refused.join().status().getDescription()).endsWith("too few");
+      assertThat(next.membership.asked).isEmpty();
     }
   }
 

@@ -208,6 +208,23 @@ final class LeaseFaultsTest {
   }
 
   @Test
+  void followerGivesUpWhatItForwardedToASilentLeader() throws Exception {
+    int leader = STORE.leader();
+    RawLeases follower = leases.get((leader + 1) % 3);
+    long token = follower.acquire("stranded", "a", 600_000);
+    var waiting = follower.await(RawLeases.request("stranded", "b", TTL_MILLIS));
+    await().atMost(SOON).until(() -> follower.waiters("stranded") == 1);
+
+    STORE.isolate(leader);
+    assertThat(follower.renew("stranded", token).getTtlMillis()).isEqualTo(600_000);
+    // Not the timeout of the connection, which comes many seconds later.
+    assertThat(waiting)
+        .failsWithin(SOON)
+        .withThrowableThat()
+        .withMessageContaining("no longer leads");
+  }
+
+  @Test
   void waitersKeepTheirOrderWhenTheLeaderIsKilled() throws Exception {
     int old = STORE.leader();
     int other = (old + 1) % 3;

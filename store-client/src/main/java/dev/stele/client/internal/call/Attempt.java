@@ -16,6 +16,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   private final EndpointConnection endpoint;
   private final EpochTracker.Known sentUnder;
   private final boolean probed;
+  private final String orderTag;
   private long startedNanos;
 
   /** Whether a later attempt was sent to take its place at the same node. */
@@ -37,6 +38,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
     this.endpoint = endpoint;
     this.sentUnder = sentUnder;
     this.probed = request.probed;
+    this.orderTag = request.orderTag();
   }
 
   /**
@@ -130,6 +132,11 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   @Override
   protected boolean waits() {
     return request.waits;
+  }
+
+  @Override
+  protected String orderTag() {
+    return orderTag;
   }
 
   @Override

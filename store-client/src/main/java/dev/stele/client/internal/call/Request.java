@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  * the next starts beside it (hedging), and the first response wins.
  *
  * <p>A write in a session is retried regardless of how the last attempt failed, always with the
- * same sequence number, until its outcome is known or it times out. A write without a session is
- * retried only if the last attempt certainly changed nothing.
+ * same sequence number, until its outcome is known or it times out. So is an ordered write. Any
+ * other write is retried only if the last attempt certainly changed nothing.
  *
  * <p>A write that waits in a queue is refreshed: it is sent again at intervals, and each attempt
  * takes the place of the last. This tells the node that the client is still there.
@@ -65,6 +65,7 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   private final Executor callbacks;
   private final @Nullable WriteQueue writeQueue;
   private final long seenBefore;
+  private final long orderSequence;
   private final RetryPolicy retries;
   private final UnknownOutcome doubt = new UnknownOutcome();
 
@@ -133,6 +134,12 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
     this.minRetryNanos = Math.min(givenNanos / MIN_RETRY_PART, MIN_RETRY_MAX_NANOS);
     this.readyByNanos = deadlineNanos - givenNanos + rpcClient.stallNanos();
     this.seenBefore = rpcCall.monotonic() ? rpcClient.epochs().known().revision() : 0;
+    this.orderSequence = rpcCall.method().ordered() ? rpcClient.order().nextSequence() : 0;
+  }
+
+  /** The tag for the next attempt of an ordered write; otherwise empty. */
+  String orderTag() {
+    return orderSequence == 0 ? "" : rpcClient.order().tag(orderSequence);
   }
 
   RpcCall<Q, A, R> rpcCall() {
@@ -412,6 +419,13 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
         return;
       }
     }
+    if (failure.ticket() != 0) {
+      rpcClient.order().ticket(failure.ticket());
+      if (wasCurrent && attempts < RpcClient.MAX_ATTEMPTS) {
+        tryNext();
+        return;
+      }
+    }
     if (!wasCurrent && failure.isReplaced()) {
       if (phase == Phase.DRAINING) {
         drain();
@@ -440,7 +454,7 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   }
 
   private CallFailure weigh(CallFailure failure) {
-    return place != null || rpcCall.method().repeatable() ? doubt.weigh(failure) : failure;
+    return place != null || rpcCall.method().ordered() ? doubt.weigh(failure) : failure;
   }
 
   private void blame(EndpointConnection endpoint, CallFailure failure, long now) {

@@ -41,6 +41,7 @@ public final class RpcClient implements AutoCloseable {
   private final CallbackExecutor callbacks;
   private final PendingReleases releases;
   private final OutageDetector outages = new OutageDetector();
+  private final OrderTags order = new OrderTags();
   private final PendingGrants grants;
   private final long timeoutNanos;
   private final boolean sessions;
@@ -161,6 +162,10 @@ public final class RpcClient implements AutoCloseable {
   /** The requests for leases, claims and registrations in flight. */
   public PendingGrants grants() {
     return grants;
+  }
+
+  OrderTags order() {
+    return order;
   }
 
   Endpoints endpoints() {

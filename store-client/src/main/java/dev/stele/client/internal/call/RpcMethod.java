@@ -89,14 +89,15 @@ import org.jspecify.annotations.Nullable;
  * @param descriptor the gRPC descriptor
  * @param header extracts the header of a response
  * @param write whether it may change state and must not be sent twice without a session
- * @param repeatable whether it may change state but is idempotent
+ * @param ordered whether it may change state without a session, and the store keeps a late attempt
+ *     from undoing a later call
  * @param codec how calls of this method are pipelined; null if they are sent individually
  */
 public record RpcMethod<Q, A>(
     MethodDescriptor<Q, A> descriptor,
     Function<A, ResponseHeader> header,
     boolean write,
-    boolean repeatable,
+    boolean ordered,
     @Nullable PipelineCodec<Q, A> codec) {
   public RpcMethod(
       MethodDescriptor<Q, A> descriptor, Function<A, ResponseHeader> header, boolean write) {
@@ -121,14 +122,14 @@ public record RpcMethod<Q, A>(
         (header, answer) -> answer);
   }
 
-  static <Q, A> RpcMethod<Q, A> repeatable(
+  static <Q, A> RpcMethod<Q, A> ordered(
       MethodDescriptor<Q, A> descriptor, Function<A, ResponseHeader> header) {
     return new RpcMethod<>(descriptor, header, false, true, null);
   }
 
   /** Whether an attempt without an answer may have changed something. */
   boolean changes() {
-    return write || repeatable;
+    return write || ordered;
   }
 
   /** The name for display and metrics, for example {@code Put}. */
@@ -228,9 +229,8 @@ public record RpcMethod<Q, A>(
             new RpcMethod<>(
                 MembersGrpc.getDeregisterMethod(), DeregisterMemberResponse::getHeader, true);
 
-    /** Reports are idempotent. */
     public static final RpcMethod<ReportMembersRequest, ReportMembersResponse> REPORT_MEMBERS =
-        RpcMethod.repeatable(MembersGrpc.getReportMethod(), ReportMembersResponse::getHeader);
+        RpcMethod.ordered(MembersGrpc.getReportMethod(), ReportMembersResponse::getHeader);
 
     public static final RpcMethod<ListMembersRequest, ListMembersResponse> LIST_MEMBERS =
         new RpcMethod<>(MembersGrpc.getListMembersMethod(), ListMembersResponse::getHeader, false);
@@ -270,18 +270,18 @@ public record RpcMethod<Q, A>(
      * The next four change the cluster and are safe to retry: the change resumes where it stopped.
      */
     public static final RpcMethod<AddNodeRequest, ChangeResponse> ADD_NODE =
-        RpcMethod.repeatable(ClusterGrpc.getAddNodeMethod(), ChangeResponse::getHeader);
+        RpcMethod.ordered(ClusterGrpc.getAddNodeMethod(), ChangeResponse::getHeader);
 
     public static final RpcMethod<PromoteNodeRequest, ChangeResponse> PROMOTE_NODE =
-        RpcMethod.repeatable(ClusterGrpc.getPromoteNodeMethod(), ChangeResponse::getHeader);
+        RpcMethod.ordered(ClusterGrpc.getPromoteNodeMethod(), ChangeResponse::getHeader);
     public static final RpcMethod<RemoveNodeRequest, ChangeResponse> REMOVE_NODE =
-        RpcMethod.repeatable(ClusterGrpc.getRemoveNodeMethod(), ChangeResponse::getHeader);
+        RpcMethod.ordered(ClusterGrpc.getRemoveNodeMethod(), ChangeResponse::getHeader);
     public static final RpcMethod<TransferLeadershipRequest, ChangeResponse> TRANSFER_LEADERSHIP =
-        RpcMethod.repeatable(ClusterGrpc.getTransferLeadershipMethod(), ChangeResponse::getHeader);
+        RpcMethod.ordered(ClusterGrpc.getTransferLeadershipMethod(), ChangeResponse::getHeader);
 
-    /** Changes nothing if the cluster has this level already, so it may be sent again. */
+    /** Ordered by itself, because the level never falls. */
     public static final RpcMethod<RaiseLevelRequest, RaiseLevelResponse> RAISE_LEVEL =
-        RpcMethod.repeatable(ClusterGrpc.getRaiseLevelMethod(), RaiseLevelResponse::getHeader);
+        RpcMethod.ordered(ClusterGrpc.getRaiseLevelMethod(), RaiseLevelResponse::getHeader);
 
     public static final RpcMethod<CompactRequest, CompactResponse> COMPACT =
         new RpcMethod<>(MaintenanceGrpc.getCompactMethod(), CompactResponse::getHeader, true);

@@ -45,16 +45,27 @@ import org.jspecify.annotations.Nullable;
  * @param leaderEndpoint address of the leader if the refusal names it; otherwise empty
  * @param retryAfterNanos the shortest delay before another attempt if the refusal names one;
  *     otherwise 0
+ * @param ticket what the leader requires of the next attempt of an ordered write; otherwise 0
  */
 public record CallFailure(
     SteleException exception,
     boolean retriable,
     boolean endpointFailed,
     String leaderEndpoint,
-    long retryAfterNanos) {
+    long retryAfterNanos,
+    long ticket) {
   /** Every release ends a waiting call with this text when a retry takes its place. */
   private static final String REPLACED =
       "a retry with the same session and sequence number has replaced this call";
+
+  public CallFailure(
+      SteleException exception,
+      boolean retriable,
+      boolean endpointFailed,
+      String leaderEndpoint,
+      long retryAfterNanos) {
+    this(exception, retriable, endpointFailed, leaderEndpoint, retryAfterNanos, 0);
+  }
 
   /** A failure after which neither another attempt nor another endpoint helps. */
   public static CallFailure last(SteleException exception) {
@@ -153,6 +164,11 @@ public record CallFailure(
       Reason reason = reason(info.getReason());
       if (reason == null) {
         return unknownReason(info.getReason(), status, details, write, endpoint);
+      }
+      if (reason == Reason.COMPARE_FAILED && !details.text("ticket").isEmpty()) {
+        SteleException expired =
+            unavailable(Reason.NOT_LEADER, description(status), endpoint, null);
+        return new CallFailure(expired, true, false, "", 0, details.number("ticket"));
       }
       CallFailure failure = withReason(reason, description(status), details, write, endpoint);
       boolean contradicts =

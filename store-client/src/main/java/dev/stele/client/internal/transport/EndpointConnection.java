@@ -407,6 +407,9 @@ public final class EndpointConnection {
     private static final Metadata.Key<String> HAS_LEADER =
         Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
 
+    private static final Metadata.Key<String> ORDER =
+        Metadata.Key.of("stele-order", Metadata.ASCII_STRING_MARSHALLER);
+
     private final OutgoingCall<Q, A> call;
     private volatile boolean sent;
     private @Nullable A answer;
@@ -449,6 +452,9 @@ public final class EndpointConnection {
         if (call.waits()) {
           // A node without a leader would otherwise hold the call for its whole wait.
           headers.put(HAS_LEADER, "true");
+        }
+        if (!call.orderTag().isEmpty()) {
+          headers.put(ORDER, call.orderTag());
         }
         created.start(this, headers);
         created.request(2);

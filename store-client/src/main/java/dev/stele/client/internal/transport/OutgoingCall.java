@@ -110,6 +110,11 @@ public abstract class OutgoingCall<Q, A> {
     return false;
   }
 
+  /** The value of the metadata {@code stele-order}; empty for none. */
+  protected String orderTag() {
+    return "";
+  }
+
   /** Whether silence is expected, so that the call stalls only if a {@link NodeProbe} fails. */
   protected boolean isProbed() {
     return false;

@@ -65,7 +65,7 @@ final class EtcdMaintenance {
             MoveLeaderRequest.getDefaultInstance(),
             MoveLeaderResponse.getDefaultInstance(),
             (call, request) ->
-                requests.atLeader(call, Repeat.IDEMPOTENT, () -> transfer(call, request)));
+                requests.atLeader(call, Repeat.NEVER, () -> transfer(call, request)));
   }
 
   /** The size that the quota limits. Never 0, which Kubernetes treats as a failure. */

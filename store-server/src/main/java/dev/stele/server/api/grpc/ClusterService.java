@@ -49,6 +49,7 @@ import dev.stele.server.port.Relay;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.AdminLog;
 import dev.stele.server.request.Call;
+import dev.stele.server.request.CallOrder;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.InFlightLimit;
@@ -406,23 +407,48 @@ public final class ClusterService {
     headers.checkRead(header);
     return requests.atLeader(
         call,
-        Repeat.IDEMPOTENT,
+        Repeat.NEVER,
         () ->
-            denial(change)
-                .map(CompletableFuture::completedFuture)
-                .orElseGet(
-                    () ->
-                        context
-                            .membership()
-                            .change(change, call.deadlineNanos() - answerNanos(call)))
-                .thenCompose(outcome -> deny(change, outcome, call.deadlineNanos()))
-                .thenApply(
-                    outcome -> {
-                      if (outcome instanceof Membership.Done) {
-                        AdminLog.changed(call.caller().principal(), change);
-                      }
-                      return changeAnswer(outcome);
-                    }));
+            requests
+                .order()
+                .check(call)
+                .map(tag -> changeInOrder(call, change, tag))
+                .orElseGet(() -> changeHere(call, change)));
+  }
+
+  private CompletableFuture<CallResult<ChangeResponse>> changeInOrder(
+      Call call, Membership.Change change, CallOrder.Tag tag) {
+    CompletableFuture<CallResult<ChangeResponse>> own = new CompletableFuture<>();
+    // A transfer undoes one to any other node.
+    String subject = change instanceof Membership.Transfer ? "" : change.id();
+    Optional<CompletableFuture<CallResult<ChangeResponse>>> result =
+        requests.order().admit(tag, subject, own, CallResult.Given.class::isInstance);
+    if (result.equals(Optional.of(own))) {
+      CallOrder.run(own, () -> changeHere(call, change));
+    }
+    return result.orElseGet(
+        () ->
+            CallResult.now(
+                Failure.of(
+                    Reason.COMPARE_FAILED,
+                    "id",
+                    "a later change by this client has overtaken this one")));
+  }
+
+  private CompletableFuture<CallResult<ChangeResponse>> changeHere(
+      Call call, Membership.Change change) {
+    return denial(change)
+        .map(CompletableFuture::completedFuture)
+        .orElseGet(
+            () -> context.membership().change(change, call.deadlineNanos() - answerNanos(call)))
+        .thenCompose(outcome -> deny(change, outcome, call.deadlineNanos()))
+        .thenApply(
+            outcome -> {
+              if (outcome instanceof Membership.Done) {
+                AdminLog.changed(call.caller().principal(), change);
+              }
+              return changeAnswer(outcome);
+            });
   }
 
   /**

@@ -30,6 +30,7 @@ import dev.stele.server.core.view.FactPage;
 import dev.stele.server.core.view.Members;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
+import dev.stele.server.request.CallOrder;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.LeaderCall.Repeat;
@@ -38,6 +39,8 @@ import dev.stele.server.request.ReadExecutor;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.WriteRouter;
 import dev.stele.server.transport.call.ErrorTable;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -47,6 +50,9 @@ import java.util.concurrent.CompletableFuture;
 public final class MembersService {
   /** Up to this many reports are fast to compare, and run with the small reads. */
   private static final int FEW_REPORTS = 32;
+
+  /** A report that arrives after a later one is dropped. */
+  private static final ReportOutcome OVERTAKEN = new ReportOutcome.Deferred(Duration.ofMillis(1));
 
   private final RequestLayer requests;
   private final ResponseHeaders headers;
@@ -94,7 +100,7 @@ public final class MembersService {
       Call call, ReportMembersRequest request) {
     headers.checkRead(request.getHeader());
     List<UpdateMember> asked = ReportParser.reports(request);
-    return requests.atLeader(call, Repeat.IDEMPOTENT, () -> report(call, asked));
+    return requests.atLeader(call, Repeat.NEVER, () -> report(call, asked));
   }
 
   private CompletableFuture<CallResult<ReportMembersResponse>> report(
@@ -103,18 +109,56 @@ public final class MembersService {
     ReadExecutor.SnapshotStep<ReportMembersResponse> step =
         snapshot -> {
           asked.forEach(report -> reads.rights().requireRenewal(snapshot, call, report.lease()));
-          return reports
-              .report(
-                  snapshot,
-                  asked,
-                  call.caller().principal(),
-                  call.deadlineNanos(),
-                  call.source().origin())
+          return requests
+              .order()
+              .check(call)
+              .map(tag -> writeInOrder(snapshot, call, asked, tag))
+              .orElseGet(() -> write(snapshot, call, asked))
               .thenApply(this::reported);
         };
     return asked.size() > FEW_REPORTS
         ? reads.beginPage(call, fresh, step)
         : reads.begin(call, fresh, step);
+  }
+
+  private CompletableFuture<List<ReportOutcome>> write(
+      StateStore.Snapshot snapshot, Call call, List<UpdateMember> asked) {
+    return reports.report(
+        snapshot, asked, call.caller().principal(), call.deadlineNanos(), call.source().origin());
+  }
+
+  /** Writes the reports that are neither duplicates nor overtaken by later ones. */
+  private CompletableFuture<List<ReportOutcome>> writeInOrder(
+      StateStore.Snapshot snapshot, Call call, List<UpdateMember> asked, CallOrder.Tag tag) {
+    List<UpdateMember> fresh = new ArrayList<>();
+    List<CompletableFuture<ReportOutcome>> outcomes = new ArrayList<>();
+    CompletableFuture<List<ReportOutcome>> written = new CompletableFuture<>();
+    for (UpdateMember report : asked) {
+      int index = fresh.size();
+      CompletableFuture<ReportOutcome> own = written.thenApply(all -> all.get(index));
+      CompletableFuture<ReportOutcome> outcome =
+          requests
+              .order()
+              .admit(tag, report.lease().token(), own, MembersService::isFinal)
+              .orElseGet(() -> CompletableFuture.completedFuture(OVERTAKEN));
+      if (outcome == own) {
+        fresh.add(report);
+      } else {
+        own.cancel(false);
+      }
+      outcomes.add(outcome);
+    }
+    CallOrder.run(written, () -> write(snapshot, call, fresh));
+    return CompletableFuture.allOf(outcomes.toArray(CompletableFuture<?>[]::new))
+        .thenApply(done -> outcomes.stream().map(CompletableFuture::join).toList());
+  }
+
+  /** A lost lease stays lost, so that outcome and its message need not be kept. */
+  private static boolean isFinal(ReportOutcome outcome) {
+    return !(outcome instanceof ReportOutcome.Lost
+        || outcome instanceof ReportOutcome.Refused
+        || (outcome instanceof ReportOutcome.NotProposed no
+            && no.proposal().reason() == Reason.NOT_LEADER));
   }
 
   private CallResult<ReportMembersResponse> reported(List<ReportOutcome> outcomes) {

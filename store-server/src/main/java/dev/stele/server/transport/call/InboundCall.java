@@ -6,6 +6,7 @@ import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Call;
+import dev.stele.server.request.CallOrder;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Request;
 import dev.stele.server.request.Source;
@@ -26,6 +27,10 @@ public abstract class InboundCall {
   /** The header for {@link #needsLeader}, named as in etcd. */
   public static final Metadata.Key<String> HAS_LEADER =
       Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
+
+  /** The header for {@link Request#order}. */
+  public static final Metadata.Key<String> ORDER =
+      Metadata.Key.of(CallOrder.HEADER, Metadata.ASCII_STRING_MARSHALLER);
 
   private static final Listener NOT_STARTED = request -> {};
 

@@ -334,6 +334,7 @@ public final class PeerClient implements AutoCloseable {
     if (batch) {
       headers.put(Credentials.BATCH, "true");
     }
+    call.request().order().ifPresent(order -> headers.put(InboundCall.ORDER, order));
     TraceContext trace = call.trace();
     if (trace != null) {
       headers.put(TRACEPARENT, trace.traceparent());

@@ -19,6 +19,7 @@ import dev.stele.server.request.Request;
 import dev.stele.server.transport.call.UnaryCall.Access;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -282,6 +283,11 @@ public abstract class ServedCall
   @Override
   public final boolean needsLeader() {
     return inbound.needsLeader();
+  }
+
+  @Override
+  public final Optional<String> order() {
+    return Optional.ofNullable(inbound.headers().get(InboundCall.ORDER));
   }
 
   @Override

@@ -81,7 +81,7 @@ public final class MemberChanges {
             MemberPromoteResponse.getDefaultInstance(),
             (call, request) ->
                 requests.atLeader(
-                    call, Repeat.IDEMPOTENT, () -> fresh(call, () -> promoteHere(call, request))));
+                    call, Repeat.NEVER, () -> fresh(call, () -> promoteHere(call, request))));
     updates =
         leader.operation(
             "MemberUpdate",
@@ -89,7 +89,7 @@ public final class MemberChanges {
             MemberUpdateResponse.getDefaultInstance(),
             (call, request) ->
                 requests.atLeader(
-                    call, Repeat.IDEMPOTENT, () -> fresh(call, () -> updateHere(call, request))));
+                    call, Repeat.NEVER, () -> fresh(call, () -> updateHere(call, request))));
     removals =
         leader.operation(
             "MemberRemove",
@@ -97,7 +97,7 @@ public final class MemberChanges {
             MemberRemoveResponse.getDefaultInstance(),
             (call, request) ->
                 requests.atLeader(
-                    call, Repeat.IDEMPOTENT, () -> fresh(call, () -> removeHere(call, request))));
+                    call, Repeat.NEVER, () -> fresh(call, () -> removeHere(call, request))));
   }
 
   public CompletableFuture<CallResult<MemberAddResponse>> add(Call call, MemberAddRequest request) {
