@@ -360,6 +360,28 @@ final class ConsolePagesIT {
   }
 
   @Test
+  void invisibleCharactersInAKeyAreSpelledOut() {
+    cluster.putThroughEtcd("/spaces/host ", "a");
+    cluster.put("raw/marks/a" + Character.toString(0x200f), "b");
+    browser.go("facts?prefix=/spaces/");
+    browser.shows(".entries", "host‹U+0020›");
+    browser.go("facts?prefix=raw/marks/");
+    browser.shows(".entries", "a‹U+200F›");
+  }
+
+  @Test
+  void editWarnsBeforeItSavesBrokenJson() {
+    cluster.put("raw/settings", "{\"port\": 1}");
+    browser.go("facts?key=raw/settings");
+    browser.click("Edit");
+    browser.fill("textarea", "{\"port\": 2");
+    browser.click("Review change");
+    browser.shows("dialog", "This is not valid JSON");
+    browser.click("Confirm");
+    browser.shows(".path ins", "2");
+  }
+
+  @Test
   void editKeepsEachLineEnding() {
     cluster.put("raw/endings", "a\r\nb\nc\r\nd");
     browser.go("facts?key=raw/endings");

@@ -61,6 +61,29 @@ export function readable({ key, body }) {
 }
 
 /**
+ * Why an edited value is not JSON, if it is meant to be: by its content type, its key or its earlier text.
+ * @param {{key: string, body: string}} fact @param {string | undefined} before the earlier body
+ * @returns {string | undefined}
+ */
+export function jsonProblem({ key, body }, before) {
+  const { format, text } = readable({ key, body });
+  const declared = /json|ya?ml|properties/i.exec(format)?.[0] ?? /\.(json|ya?ml|properties)$/i.exec(key)?.[1];
+  const old = before === undefined ? undefined : readable({ key, body: before }).text;
+  const looksLikeJson = old === undefined ? /^\s*\{/.test(text) : /^\s*[{[]/.test(old) && !syntaxError(old);
+  return (declared ? declared.toLowerCase() === "json" : looksLikeJson) ? syntaxError(text) : undefined;
+}
+
+/** @param {string} text */
+function syntaxError(text) {
+  try {
+    JSON.parse(text.replace(/^\ufeff/, ""));
+    return undefined;
+  } catch (thrown) {
+    return /** @type {Error} */ (thrown).message;
+  }
+}
+
+/**
  * A textarea turns every line ending into LF. This gives each kept line its own ending back, and a new line that of the
  * line before it.
  * @param {string} original @param {string} draft

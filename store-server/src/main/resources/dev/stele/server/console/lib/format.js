@@ -41,16 +41,21 @@ export function bytes(size) {
   return `${number(size / 1024 ** unit)} ${["B", "KiB", "MiB", "GiB", "TiB"][unit]}`;
 }
 
+/** @param {string} hidden */
+const spelled = (hidden) =>
+  [...hidden].map((char) => `‹U+${char.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}›`).join("");
+
 /**
- * Spells out the characters that could hide or reorder the text around them.
+ * Spells out the characters that could hide or reorder the text around them. Joiners are part of words and emoji.
  * @param {string} text
  */
-export function visible(text) {
-  return text.replace(
-    /(?![\n\t])[\p{Cc}\u200b\u202a-\u202e\u2066-\u2069\ufeff]/gu,
-    (hidden) => `‹U+${hidden.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}›`,
-  );
-}
+export const visible = (text) => text.replace(/(?![\n\t\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, spelled);
+
+/**
+ * The same for a name, in which a browser would also hide line breaks, and spaces at its ends or in a row.
+ * @param {string} name
+ */
+export const visibleName = (name) => name.replace(/^ +| +$| {2,}|(?! )[\p{Cc}\p{Cf}\p{Z}]/gu, spelled);
 
 /**
  * Gives names distinct colors while there are enough. A hash keeps most colors stable as names come and go.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Every write goes through this dialog: it shows the diff, asks for confirmation, and sends a condition.
 import { ApiError, asFailure, call } from "../lib/api.js";
-import { blankBody, keepLineEndings, readable } from "../lib/body.js";
+import { blankBody, jsonProblem, keepLineEndings, readable } from "../lib/body.js";
 import { connection } from "../lib/connection.js";
 import { resumableDraft, useDraft } from "../lib/draft.js";
 import { number } from "../lib/format.js";
@@ -91,8 +91,12 @@ const unknownOutcome = (error) =>
 /** @param {Fact} [base] */
 const expected = (base) => (base ? `is still at revision ${number(base.modRevision)}` : "does not exist");
 
+/** @param {string | undefined} why */
+const invalidJson = (why) => why && notice("warn", "This is not valid JSON", [why, ". Confirm saves it anyway."]);
+
 /** @param {Edit} edit */
 const preview = ({ key, base, body }) => html`
+  ${body !== undefined && invalidJson(jsonProblem({ key, body }, base?.body))}
   ${body === undefined && base && consequence(base)}
   <${Diff} factKey=${key} before=${base?.body} after=${body} />
   ${footnote(`Applies only if the fact ${expected(base)}.`)}`;

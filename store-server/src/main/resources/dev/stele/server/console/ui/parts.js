@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Building blocks. Those without state are plain functions, so that the type checker sees their arguments.
 import { connection } from "../lib/connection.js";
-import { duration, number, percent, visible } from "../lib/format.js";
+import { duration, number, percent, visible, visibleName } from "../lib/format.js";
 import { shown } from "../lib/keys.js";
 import { currentRoute, link, linkHere, update } from "../lib/route.js";
 import { html, useEffect, useLayoutEffect, useRef } from "../lib/view.js";
@@ -26,14 +26,17 @@ const PROBLEMS = {
  * Stored text, isolated so that its direction cannot affect its neighbors.
  * @param {string} value
  */
-export const text = (value) => html`<bdi class=${value.length > SHORT_CHARS ? "long" : ""}>${visible(value)}</bdi>`;
+export const text = (value) => isolated(visible(value).replace(/^ +| +$/g, visibleName));
+
+/** @param {string} value */
+const isolated = (value) => html`<bdi class=${value.length > SHORT_CHARS ? "long" : ""}>${value}</bdi>`;
 
 /**
  * A path whose segments read from left to right in any script.
  * @param {string} name
  */
 export const path = (name) =>
-  html`<span class="mono">${name.split("/").map((part, i) => [i > 0 && html`/<wbr />`, text(part)])}</span>`;
+  html`<span class="mono">${name.split("/").map((part, i) => [i > 0 && html`/<wbr />`, isolated(visibleName(part))])}</span>`;
 
 /** @param {string} key */
 export const keyLink = (key, name = shown(key)) => html`<a href=${link("facts", { key })}>${path(name)}</a>`;
