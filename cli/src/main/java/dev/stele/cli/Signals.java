@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import java.io.IOException;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandleProxies;
 import java.lang.invoke.MethodHandles;
@@ -22,6 +23,19 @@ public final class Signals {
       return handle.invoke(null, signal.getConstructor(String.class).newInstance(name), handler);
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException("cannot handle SIG" + name, e);
+    }
+  }
+
+  /** Ends this process by the signal's default action. */
+  public static void dieOf(String name) {
+    try {
+      handle(name, Class.forName("sun.misc.SignalHandler").getField("SIG_DFL").get(null));
+      String pid = Long.toString(ProcessHandle.current().pid());
+      new ProcessBuilder("sh", "-c", "kill -s " + name + " " + pid).start().waitFor();
+    } catch (ReflectiveOperationException | IOException e) {
+      throw new IllegalStateException("cannot raise SIG" + name, e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 

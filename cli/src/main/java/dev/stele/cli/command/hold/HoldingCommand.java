@@ -3,6 +3,7 @@ package dev.stele.cli.command.hold;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Signals;
 import dev.stele.cli.StoreCommand;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseHandle;
@@ -43,6 +44,9 @@ public abstract class HoldingCommand extends StoreCommand {
 
   private static final long MIN_POLL_MILLIS = 20;
   private static final long MAX_POLL_MILLIS = 250;
+  private static final int KILLED_BY_INT = 130;
+
+  private volatile boolean wasInterrupted;
 
   /**
    * A held lease.
@@ -125,10 +129,15 @@ public abstract class HoldingCommand extends StoreCommand {
       } finally {
         unhook(shutdownHook);
       }
-      return watchdog.exitCode();
     } finally {
       done.countDown();
     }
+    if (wasInterrupted && watchdog.exitCode() == KILLED_BY_INT) {
+      // A shell stops its script on Ctrl-C only if the program has died of it.
+      terminal().out().flush();
+      Signals.dieOf("INT");
+    }
+    return watchdog.exitCode();
   }
 
   /**
@@ -202,6 +211,9 @@ public abstract class HoldingCommand extends StoreCommand {
   }
 
   private void pass(Watchdog watchdog, String signal) {
+    if (signal.equals("INT")) {
+      wasInterrupted = true;
+    }
     try {
       watchdog.pass(signal);
     } catch (IOException e) {

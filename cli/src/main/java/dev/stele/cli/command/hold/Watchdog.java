@@ -17,13 +17,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a command in its own process group, supervised by a watchdog process in its own session. The
- * watchdog kills the command and its descendants at the last deadline that it received, or
- * immediately if this process dies. It is a shell script, {@code watchdog.sh}: small enough to
- * start instantly, and with nothing in it that could pause.
+ * Runs a command in its own process group, or on a terminal in the caller's, supervised by a
+ * watchdog process in its own session. The watchdog kills the command and its descendants at the
+ * last deadline that it received, or immediately if this process dies. It is a shell script, {@code
+ * watchdog.sh}: small enough to start instantly, and with nothing in it that could pause.
  *
  * <p>It is controlled through a named pipe, so that the command keeps standard input, output and
  * error. Linux only. Not thread-safe, except {@link #end} and {@link #pass}.
@@ -84,7 +85,8 @@ final class Watchdog implements AutoCloseable {
       List<String> line =
           new ArrayList<>(
               List.of(
-                  "setsid",
+                  // With a terminal, the script detaches itself once it has started the command.
+                  Boolean.getBoolean("stele.starter-has-terminal") ? "env" : "setsid",
                   "bash",
                   "-c",
                   script(),
@@ -215,7 +217,12 @@ final class Watchdog implements AutoCloseable {
     Path noted = directory.resolve(FIFO + PID);
     String group = Files.exists(noted) ? Files.readString(noted).strip() : "";
     if (!group.isEmpty()) {
-      new ProcessBuilder("kill", "-KILL", "--", "-" + group).inheritIO().start().waitFor();
+      // On a terminal, the command has no group of its own.
+      ProcessHandle.of(Long.parseLong(group)).stream()
+          .flatMap(command -> Stream.concat(Stream.of(command), command.descendants()))
+          .toList()
+          .forEach(ProcessHandle::destroyForcibly);
+      new ProcessBuilder("kill", "-KILL", "--", "-" + group).start().waitFor();
       Files.delete(noted);
     }
   }

@@ -17,6 +17,10 @@
 # Programs leave the group (timeout, a shell with job control) and change the user (sudo). So who is to be ended is found by
 # session and parent, and another user's processes are ended by 'sudo -n kill'. Where that is not allowed, sudo still passes
 # SIGTERM on. A command that ends by itself may leave daemons: then only what is still in its group is ended.
+#
+# If this starts with a controlling terminal, the command stays in the caller's job instead, as under flock: only that process
+# group may read the terminal. This script then moves to its own session, and finds the command's processes by parent and by a
+# variable that they inherit. A witness stays in the job, and reports the job's signals and the command's exit code.
 set -u
 ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] >= 401)) || {
   echo "stele: running a command under a lease requires bash 4.1 or newer, but $BASH is $BASH_VERSION" >&2
@@ -25,13 +29,10 @@ set -u
 # bash 4.1: begin. Older versions cannot wait for a fraction of a second.
 fifo=$1 term_ms=$2 grace_ms=$3
 shift 3
-# For writing too at first: no open waits for the other side then. Later only the holder writes, and its death is the end.
-# The shell picks free descriptors: all others are the command's.
-exec {both}<>"$fifo"
-exec {lines}<"$fifo"
-exec {both}>&-
+signals=(HUP INT QUIT TERM USR1 USR2 ALRM WINCH)
+witness='' session='' exited='' whom=group
 # Handled, not ignored: what is ignored would be ignored by the command too.
-trap : INT TERM HUP QUIT
+trap : "${signals[@]}"
 
 now() {
   local up rest
@@ -43,7 +44,16 @@ note_overdue() {
   [[ -d ${fifo%/*} ]] || mkdir -m 700 "${fifo%/*}"
   : >"$fifo.overdue"
 }
-signal_group() { kill -s "$1" -- "-$child"; }
+signal_group() {
+  local pid
+  if [[ -z $witness ]]; then
+    kill -s "$1" -- "-$child"
+  else
+    for pid in "${!reach[@]}"; do
+      [[ ${reach[$pid]} != group ]] || kill -s "$1" "$pid"
+    done
+  fi
+}
 signal_others() { sudo -n kill -s "$@" </dev/null >/dev/null 2>&1; }
 
 # Another user's process is alive too, though this one may not signal it.
@@ -58,6 +68,14 @@ warn_of_others() {
   can_kill_others ||
     echo "stele: part of the command runs as another user, so it can be asked to stop if the lease is lost, but" \
       "not killed. Use 'sudo stele …' instead, or allow this user to run 'sudo -n kill'." >&"$errors"
+}
+
+has_marker() {
+  local variable
+  while IFS= read -r -d '' variable; do
+    [[ $variable != "STELE_HOLD_$$=1" ]] || return 0
+  done <"/proc/$1/environ"
+  return 1
 }
 
 # Finds all that came of the command, and what reaches each: the 'group', a signal of its 'own', or 'sudo' only.
@@ -80,6 +98,8 @@ look() {
     elif [[ ${known[$pid]:-} == "${20}" ]]; then
       # Its parent has died since.
       reach[$pid]=own
+    elif [[ $4 == "$session" ]] && { [[ $2 == "$runner" ]] || has_marker "$pid"; }; then
+      reach[$pid]=own
     fi
   done
   while ((more)); do
@@ -95,13 +115,14 @@ look() {
     if ! kill -0 "$pid"; then
       # Gone, or another user's.
       [[ -e /proc/$pid ]] && reach[$pid]=sudo || unset "reach[$pid]"
-    elif [[ ${group[$pid]} == "$child" ]]; then
+    elif [[ ${group[$pid]} == "$job" ]]; then
       reach[$pid]=group
     fi
   done
 }
 
 # Asks all of it to end: the group, and whoever is outermost beyond it, who tells its children.
+# With a second argument, the group has the signal already.
 ask() {
   local pid above others=() signal=${1:-TERM}
   whom=all
@@ -114,7 +135,7 @@ ask() {
       sudo) others+=("$pid") ;;
     esac
   done
-  signal_group "$signal"
+  [[ -n ${2:-} ]] || signal_group "$signal"
   signal_group CONT
   ((${#others[@]} == 0)) || ! can_kill_others || signal_others "$signal" "${others[@]}"
 }
@@ -125,14 +146,14 @@ freeze() {
   local -A stopped=()
   signal_group STOP
   look
-  [[ $whom == all ]] || return
+  [[ $whom == all || -n $witness ]] || return
   for ((tries = 0; tries < 20; tries++)); do
     own=() others=()
     for pid in "${!reach[@]}"; do
-      [[ -z ${stopped[$pid]:-} ]] || continue
+      [[ -z ${stopped[$pid]:-} && ($whom == all || ${group[$pid]} == "$job") ]] || continue
       stopped[$pid]=1
       case ${reach[$pid]} in
-        own) own+=("$pid") ;;
+        own | group) own+=("$pid") ;;
         sudo) ! can_kill_others || others+=("$pid") ;;
       esac
     done
@@ -151,7 +172,7 @@ finish() {
     ((tries == 0)) || look
     others=()
     for pid in "${!reach[@]}"; do
-      if [[ $whom != all && ${group[$pid]} != "$child" ]]; then
+      if [[ $whom != all && ${group[$pid]} != "$job" ]]; then
         unset "reach[$pid]"
       elif [[ ${reach[$pid]} == sudo ]]; then
         others+=("$pid")
@@ -172,23 +193,100 @@ finish() {
   echo "stele: cannot kill all of the command's processes; these keep running without the lease: pid ${!reach[*]}" >&"$errors"
 }
 
-read -r word deadline <&"$lines" || exit 125
-[[ $word == until ]] || exit 125
+# Writes to $reports the command's pid and exit code. In the foreground, because an interrupted 'wait' can lose that code.
+run_in_job() {
+  trap - INT QUIT
+  trap : "${signals[@]}" TSTP TTIN TTOU
+  echo "runner $BASHPID" >&"$reports"
+  (
+    [[ ${LISTEN_PID:-} != command ]] || LISTEN_PID=$BASHPID
+    export "STELE_HOLD_$$=1"
+    echo "pid $BASHPID" >&"$reports"
+    exec 2>&"$errors" {errors}>&- {reports}>&-
+    [[ -e $1 ]] || type -P -- "$1" >/dev/null || { echo "stele: $1: command not found" >&2 && exit 127; }
+    exec -- "$@"
+  )
+  echo "exit $?" >&"$reports"
+}
 
-power='' whom=group
-((EUID)) || power=all
-exec {errors}>&2
-case ${1##*/} in
-  sudo | doas | su | pkexec) warn_of_others ;;
-esac
-set -m
-if [[ ${LISTEN_PID:-} == command ]]; then
-  LISTEN_PID=$BASHPID "$@" {errors}>&- {lines}<&- &
+# Starts the command in the caller's job, and writes each signal that the job gets to $reports.
+be_witness() {
+  local name
+  for name in "${signals[@]}"; do
+    # shellcheck disable=SC2064 # the name is final
+    trap "echo $name >&$reports" "$name"
+  done
+  run_in_job "$@" <&0 &
+  trap '' TSTP TTIN TTOU
+  while [[ -e /proc/$! ]]; do wait; done
+}
+
+declare -A unanswered got_at
+read_report() {
+  local word value
+  read -r word value <&"$reports" || return
+  case $word in
+    runner) runner=$value ;;
+    pid) child=$value ;;
+    exit) exited=$value ;;
+    *) unanswered[$word]=1 ;;
+  esac
+}
+read_reports() { while read -t 0 <&"$reports" && read_report; do :; done; }
+
+# Whether the holder got this signal together with its whole job, as from Ctrl-C. The command must not get it twice.
+job_got() {
+  local line
+  [[ -n $witness ]] || return
+  # A signal wakes the witness, which sleeps again only when it has reported it.
+  while now && ((now < deadline - lead - 50)) && read -r line <"/proc/$witness/stat" && [[ ${line##*) } == [RD]* ]]; do
+    sleep 0.01
+  done
+  read_reports
+  [[ -z ${unanswered[$1]:-} ]] || unanswered[$1]='' got_at[$1]=$now
+  # Signals in quick succession may merge for the witness, but not for the holder.
+  ((now < ${got_at[$1]:-0} + 1000))
+}
+
+if [[ $0 == stele-watchdog ]]; then
+  lines=$1 errors=$2 reports=$3 deadline=$4 power=$5 witness=$6 job=$7 session=$8 child=''
+  while [[ -z $child ]]; do read_report || exit 125; done
 else
-  "$@" {errors}>&- {lines}<&- &
+  # For writing too at first: no open waits for the other side then. Later only the holder writes, and its death is the end.
+  # The shell picks free descriptors: all others are the command's.
+  exec {both}<>"$fifo"
+  exec {lines}<"$fifo"
+  exec {both}>&-
+  read -r word deadline <&"$lines" || exit 125
+  [[ $word == until ]] || exit 125
+
+  power=''
+  ((EUID)) || power=all
+  exec {errors}>&2
+  case ${1##*/} in
+    sudo | doas | su | pkexec) warn_of_others ;;
+  esac
+  read -r line </proc/$$/stat
+  read -r _ _ job own_session terminal _ <<<"${line##*) }"
+  if ((terminal)); then
+    exec {input}<&0 {output}>&1
+    exec {reports}< <(
+      exec {reports}>&1 <&"$input" >&"$output" {input}<&- {output}>&- {lines}<&- 2>/dev/null
+      be_witness "$@"
+    )
+    trap '' "${signals[@]}" TSTP TTIN TTOU
+    exec setsid bash -c "$BASH_EXECUTION_STRING" stele-watchdog "$fifo" "$term_ms" "$grace_ms" \
+      "$lines" "$errors" "$reports" "$deadline" "$power" "$!" "$job" "$own_session"
+  fi
+  set -m
+  if [[ ${LISTEN_PID:-} == command ]]; then
+    LISTEN_PID=$BASHPID "$@" {errors}>&- {lines}<&- &
+  else
+    "$@" {errors}>&- {lines}<&- &
+  fi
+  child=$! job=$!
+  set +m
 fi
-child=$!
-set +m
 # The shell's own words about what it kills are for nobody.
 exec 2>/dev/null
 echo "$child" >"$fifo.pid"
@@ -196,6 +294,7 @@ now
 told=0 end_at=0 lead=0 look_at=$((now + 1000))
 while alive; do
   now
+  [[ -z $witness ]] || read_reports
   if ((look_at > 0 && now >= look_at)); then
     look_at=0
     look
@@ -225,9 +324,15 @@ while alive; do
   if read -r word value <&"$lines"; then
     case $word in
       until) ((value <= deadline)) || deadline=$value ;;
-      pass) kill -s "$value" "$child" || ! can_kill_others || signal_others "$value" "$child" ;;
+      pass) job_got "$value" || kill -s "$value" "$child" || ! can_kill_others || signal_others "$value" "$child" ;;
       end)
-        ask "$value"
+        if job_got "${value:-TERM}"; then
+          # Ctrl-C may only cancel what an interactive command is doing.
+          [[ $value != INT ]] || continue
+          ask "$value" outside
+        else
+          ask "$value"
+        fi
         now
         end_at=$((now + grace_ms))
         told=1
@@ -244,10 +349,16 @@ while alive; do
 done
 finish
 code=137
-[[ -n ${reach[$child]:-} ]] || {
+if [[ -n ${reach[$child]:-} ]]; then
+  :
+elif [[ -z $witness ]]; then
   wait "$child"
   code=$?
-}
+else
+  kill -s CONT "$runner" "$witness"
+  while [[ -z $exited ]] && read_report; do :; done
+  code=${exited:-137}
+fi
 [[ ! -e $fifo.pid ]] || : >"$fifo.pid"
 exit "$code"
 # bash 4.1: end
