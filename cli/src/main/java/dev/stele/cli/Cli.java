@@ -108,8 +108,14 @@ public final class Cli {
 
   /** The same, always with picocli. */
   static int runParsed(Terminal terminal, String[] args) {
-    return CommandRunner.run(
-        parser(terminal, args), terminal, errors(terminal, args), Aliases.expand(args));
+    CommandLine parser = parser(terminal, args);
+    ErrorReport errors = errors(terminal, args);
+    try {
+      ProgramArguments.check(terminal, parser, args);
+    } catch (CliException ambiguous) {
+      return errors.report(ambiguous);
+    }
+    return CommandRunner.run(parser, terminal, errors, Aliases.expand(args));
   }
 
   private static CommandLine parser(Terminal terminal, String[] args) {

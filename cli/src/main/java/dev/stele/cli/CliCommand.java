@@ -3,6 +3,7 @@ package dev.stele.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Table;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -22,7 +23,7 @@ public abstract class CliCommand implements Callable<Integer> {
 
   /** One line on standard output. */
   protected final void print(String line) {
-    terminal().out().println(line);
+    terminal().out().println(terminal().showsOutput() ? Printable.document(line) : line);
   }
 
   /** One JSON document on standard output. */

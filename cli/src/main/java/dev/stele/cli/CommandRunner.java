@@ -50,6 +50,7 @@ public final class CommandRunner {
         "  2  invalid usage or input; nothing changed",
         "  3  not served in time; nothing changed",
         "  4  the write may have happened",
+        "  5  with --strict: no answer (denied, unreadable or unproven)",
         "",
         "First steps:",
         "  stele dev --detach",
@@ -103,7 +104,9 @@ public final class CommandRunner {
 
   static int run(CommandLine all, Terminal terminal, ErrorReport errors, String... args) {
     all.setParameterExceptionHandler((problem, words) -> errors.report(usage(problem)));
-    all.setExecutionExceptionHandler((failure, command, parsed) -> errors.report(failure));
+    all.setExecutionExceptionHandler(
+        (failure, command, parsed) ->
+            StrictOption.exitCode(command, failure, errors.report(failure)));
     all.setExecutionStrategy(parsed -> execute(terminal, parsed));
     return errors.afterOutput(all.execute(args));
   }

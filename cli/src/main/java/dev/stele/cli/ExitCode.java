@@ -20,6 +20,9 @@ public final class ExitCode {
   /** The write may have happened. */
   public static final int UNKNOWN = 4;
 
+  /** Only with {@code --strict}: the answer is unknown, because it is denied or unproven. */
+  public static final int UNDECIDED = 5;
+
   private ExitCode() {}
 
   /** The code for a request that did not succeed. */

@@ -8,10 +8,12 @@ import dev.stele.client.StoreClientBuilder;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * A command's I/O and environment.
@@ -76,6 +78,23 @@ public record Terminal(
   /** Resolves the path against the command's working directory. */
   public Path resolve(Path path) {
     return directory.resolve(path).normalize();
+  }
+
+  /** Whether this names an executable file, by its path or on the PATH. */
+  public boolean hasProgram(String name) {
+    Stream<Path> candidates =
+        name.contains("/")
+            ? Stream.of(Path.of(name))
+            : Stream.of(System.getenv().getOrDefault("PATH", "/bin:/usr/bin").split(":", -1))
+                .map(folder -> Path.of(folder, name));
+    return candidates
+        .map(this::resolve)
+        .anyMatch(file -> Files.isRegularFile(file) && Files.isExecutable(file));
+  }
+
+  /** Whether standard output is a terminal, as the launcher has found. */
+  public boolean showsOutput() {
+    return Boolean.getBoolean("stele.output-is-terminal");
   }
 
   /** Prepares a program of the user's, in this directory and environment. */

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
@@ -110,6 +111,12 @@ public final class BodyFormat {
   /** A body of kind {@code desired} that asks for this many replicas. */
   public static byte[] replicas(int replicas) {
     return DesiredState.newBuilder().setReplicas(replicas).build().toByteArray();
+  }
+
+  /** The fields of a built-in kind's message; none for another kind. */
+  public static List<FieldDescriptor> fieldsOf(String kind) {
+    Message type = type(kind);
+    return type == null ? List.of() : type.getDescriptorForType().getFields();
   }
 
   /** A generated type, because only those write equal maps as equal bytes. */

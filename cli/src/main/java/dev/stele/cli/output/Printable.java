@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.output;
 
-import java.util.Locale;
+import java.util.HexFormat;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /** Prevents text written by others from moving the cursor or changing the terminal's colours. */
@@ -13,20 +14,46 @@ public final class Printable {
     return text.lines().map(Printable::of).collect(Collectors.joining("\n       "));
   }
 
-  /** The same text with control characters as {@code \}{@code u001b}. */
+  /** The same text with control characters and direction marks as {@code \}{@code u001b}. */
   public static String of(String text) {
+    return escape(text, Printable::isControl);
+  }
+
+  /** The same for a document, which keeps its line breaks and tabs. */
+  public static String document(String text) {
+    return escape(text, point -> point != '\n' && point != '\t' && isControl(point));
+  }
+
+  /** The same for a name, in which unusual spaces and those at its ends are escaped too. */
+  public static String name(String text) {
+    String shown =
+        escape(text, point -> isControl(point) || (point != ' ' && Character.isSpaceChar(point)));
+    int start = shown.length() - shown.stripLeading().length();
+    String inner = shown.strip();
+    String space = escape(" ", any -> true);
+    return space.repeat(start) + inner + space.repeat(shown.length() - start - inner.length());
+  }
+
+  private static boolean isControl(int point) {
+    int type = Character.getType(point);
+    return Character.isISOControl(point)
+        || type == Character.FORMAT
+        || type == Character.LINE_SEPARATOR
+        || type == Character.PARAGRAPH_SEPARATOR;
+  }
+
+  /** The escapes are also valid in a JSON string. */
+  private static String escape(String text, IntPredicate isHidden) {
     StringBuilder shown = new StringBuilder(text.length());
-    text.codePoints()
-        .forEach(
-            point -> {
-              if (Character.isISOControl(point)
-                  || Character.getType(point) == Character.FORMAT
-                  || Character.getType(point) == Character.LINE_SEPARATOR) {
-                shown.append(String.format(Locale.ROOT, "\\u%04x", point));
-              } else {
-                shown.appendCodePoint(point);
-              }
-            });
+    for (int point : text.codePoints().toArray()) {
+      if (isHidden.test(point)) {
+        for (char unit : Character.toChars(point)) {
+          shown.append("\\u").append(HexFormat.of().toHexDigits(unit));
+        }
+      } else {
+        shown.appendCodePoint(point);
+      }
+    }
     return shown.toString();
   }
 }

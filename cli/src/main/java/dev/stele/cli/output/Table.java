@@ -15,7 +15,7 @@ public final class Table {
     rows.add(new ArrayList<>(List.of(head)));
   }
 
-  /** Adds a line with as many cells as the head has. Control characters are shown as escapes. */
+  /** Adds a line with as many cells as the head has. Invisible characters are shown as escapes. */
   public Table row(Object... cells) {
     int columns = rows.get(0).size();
     if (cells.length != columns) {
@@ -23,7 +23,7 @@ public final class Table {
     }
     List<String> row = new ArrayList<>(columns);
     for (Object cell : cells) {
-      row.add(Printable.of(String.valueOf(cell)));
+      row.add(Printable.name(String.valueOf(cell)));
     }
     rows.add(row);
     return this;

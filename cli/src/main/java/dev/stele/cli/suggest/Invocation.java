@@ -29,14 +29,14 @@ record Invocation(List<String> words, List<String> flags, List<String> program) 
         parts.program.addAll(rest);
         break;
       }
-      boolean isLockedProgram = parts.words.size() > 2 && parts.command().equals("lock");
-      if (!isFlag(next) || (isLockedProgram && !next.startsWith("--"))) {
+      if (!isFlag(next) || parts.isInProgram()) {
         parts.words.add(next);
         continue;
       }
-      // Consul's long flags have one dash.
+      // Consul's long flags have one dash, and its lock's timeout limits the wait.
       String flag =
-          next.replaceFirst("^-([ow])(json|yaml|wide|table|name)", "-$1=$2")
+          (parts.command().equals("lock") ? next.replaceFirst("^-timeout", "--wait") : next)
+              .replaceFirst("^-([ow])(json|yaml|wide|table|name)", "-$1=$2")
               .replaceFirst("^-(?=[a-z-]{3}|id\\b)(?!-)", "--");
       if (!flag.contains("=")
           && !rest.isEmpty()
@@ -46,6 +46,14 @@ record Invocation(List<String> words, List<String> flags, List<String> program) 
       parts.flags.add(flag.replaceFirst("^(--(?:prefix|recurse|keys-only|stale))=true$", "$1"));
     }
     return parts;
+  }
+
+  /** Whether a COMMAND has begun without {@code --}, so that the rest is its own. */
+  private boolean isInProgram() {
+    String line = String.join(" ", words.stream().map(word -> word.replace(' ', '_')).toList());
+    boolean isHandler = flags.stream().anyMatch(flag -> flag.startsWith("--type="));
+    return line.matches("(?s)(lock|lease hold|member register) \\S* .+|watch \\S* \\./.+")
+        || (isHandler && line.startsWith("watch "));
   }
 
   private boolean hasValue(String flag, String next, Predicate<String> takesValue) {

@@ -2,6 +2,7 @@
 package dev.stele.cli.command.cluster;
 
 import dev.stele.cli.doctor.ClientsCommand;
+import dev.stele.cli.doctor.HealthCommand;
 import dev.stele.cli.doctor.SlowCommand;
 import picocli.CommandLine.Command;
 
@@ -11,6 +12,7 @@ import picocli.CommandLine.Command;
     header = "Show the cluster's status, and manage its nodes.",
     subcommands = {
       StatusCommand.class,
+      HealthCommand.class,
       SlowCommand.class,
       ClientsCommand.class,
       AddNodeCommand.class,

@@ -29,7 +29,7 @@ import picocli.CommandLine.Command;
     name = "status",
     header = "Show the leader and the state of each node.",
     description = {
-      "The first reachable node with data responds, even without a quorum. An unreachable"
+      "The first reachable node with data responds, even without a quorum; 'stele cluster health' fails then. An unreachable"
           + " node is shown as unhealthy, with the cause.",
       "Each hash is of that node's current state, so nodes at different log indexes"
           + " differ. 'stele hash' compares them at one index.",

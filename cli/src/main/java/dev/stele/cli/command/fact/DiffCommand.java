@@ -2,6 +2,7 @@
 package dev.stele.cli.command.fact;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Moment;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
@@ -9,7 +10,10 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.StoreClient;
+import java.util.Arrays;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -84,7 +88,7 @@ public final class DiffCommand extends DifferenceCommand {
           Printable.of(
               type(difference)
                   + " "
-                  + comparison.scope().printed(difference.key())
+                  + comparison.scope().visible(difference.key())
                   + "  revision "
                   + (revision == 0 ? "unknown" : Long.toString(revision))
                   + ", time "
@@ -99,14 +103,7 @@ public final class DiffCommand extends DifferenceCommand {
                       .map(later -> "; changed again at revision " + later.revision())
                       .orElse("")));
       if (!keysOnly) {
-        difference
-            .before()
-            .fact(difference.key(), !keysOnly)
-            .ifPresent(fact -> print("  - " + body(fact, bodies)));
-        difference
-            .after()
-            .fact(difference.key(), !keysOnly)
-            .ifPresent(fact -> print("  + " + body(fact, bodies)));
+        printBodies(difference, bodies);
       }
     }
     int count = comparison.differences().list().size();
@@ -120,10 +117,29 @@ public final class DiffCommand extends DifferenceCommand {
             comparison.through()));
   }
 
-  private static String body(Fact<byte[]> fact, BodyViews bodies) {
-    String lease =
-        fact.lease().map(held -> "  bound to " + held.name() + ":" + held.token()).orElse("");
-    return Printable.of(Json.write(bodies.of(fact)) + lease);
+  private void printBodies(Difference difference, BodyViews bodies) {
+    Optional<Fact<byte[]>> before = difference.before().fact(difference.key(), true);
+    Optional<Fact<byte[]>> after = difference.after().fact(difference.key(), true);
+    // The values do not show a change of the content type, or of the white space in JSON.
+    boolean looksSame =
+        before.map(bodies::readable).equals(after.map(bodies::readable))
+            && before.isPresent()
+            && !Arrays.equals(before.get().body(), after.orElseThrow().body());
+    Function<Fact<byte[]>, String> body =
+        fact -> looksSame ? exact(fact, bodies) : Json.write(bodies.readable(fact));
+    before.ifPresent(fact -> print("  - " + Printable.of(body.apply(fact) + lease(fact))));
+    after.ifPresent(fact -> print("  + " + Printable.of(body.apply(fact) + lease(fact))));
+  }
+
+  private static String exact(Fact<byte[]> fact, BodyViews bodies) {
+    String type = FactValues.contentType(fact);
+    return FactValues.text(FactValues.of(fact))
+        .map(text -> Json.write(TextNode.valueOf(text)) + (type.isEmpty() ? "" : "  as " + type))
+        .orElseGet(() -> Json.write(bodies.of(fact)));
+  }
+
+  private static String lease(Fact<byte[]> fact) {
+    return fact.lease().map(held -> "  bound to " + held.name() + ":" + held.token()).orElse("");
   }
 
   /** Streams the array, whose tree could be several times the size of the differences. */

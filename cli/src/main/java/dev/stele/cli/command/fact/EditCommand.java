@@ -3,7 +3,10 @@ package dev.stele.cli.command.fact;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
+import dev.stele.cli.Signals;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.auth.AccessWarnings;
 import dev.stele.cli.auth.PermissionEdits;
@@ -51,6 +54,9 @@ public final class EditCommand extends StoreCommand {
       description = "Start from this file instead of the current value.")
   private @Nullable String earlier;
 
+  @Option(names = "--force", description = "Save a JSON document even if it does not parse.")
+  private boolean force;
+
   @Override
   protected int run(StoreClient client) throws Exception {
     Fact<byte[]> fact =
@@ -64,6 +70,7 @@ public final class EditCommand extends StoreCommand {
     try {
       runEditor(draft);
       byte[] after = saved(draft, before);
+      checkJson(fact, before, after);
       revision = Arrays.equals(after, before) ? fact.modRevision() : write(client, fact, after);
     } catch (Exception failure) {
       if (Files.exists(draft)
@@ -107,11 +114,19 @@ public final class EditCommand extends StoreCommand {
     }
     // By convention the variable is a shell command, such as "code --wait".
     String command = editor.isEmpty() ? "vi" : editor;
-    int code =
-        terminal()
-            .program(List.of("/bin/sh", "-c", command + " \"$1\"", "sh", draft.toString()))
-            .start()
-            .waitFor();
+    // As under git, Ctrl-C is the editor's. The trap keeps the shell waiting for it too.
+    String line = "trap : INT QUIT; " + command + " \"$1\"";
+    Object onInterrupt = Signals.handle("INT", Signals.handler(() -> {}));
+    int code;
+    try {
+      code =
+          terminal()
+              .program(List.of("/bin/sh", "-c", line, "sh", draft.toString()))
+              .start()
+              .waitFor();
+    } finally {
+      Signals.handle("INT", onInterrupt);
+    }
     if (code != 0) {
       throw CliException.badInput("EDITOR", "'" + command + "' exited with code " + code)
           .withAdvice("Nothing was changed. VISUAL or EDITOR chooses the editor.");
@@ -129,6 +144,24 @@ public final class EditCommand extends StoreCommand {
           .withAdvice("Nothing was changed. To store an empty value, use 'stele put KEY \"\"'.");
     }
     return after;
+  }
+
+  private void checkJson(Fact<byte[]> fact, byte[] before, byte[] after) {
+    Document.Format format = Document.Format.of(fact);
+    boolean isJson =
+        format == Document.Format.JSON
+            || (format == Document.Format.UNKNOWN
+                && FactValues.json(before).filter(JsonNode::isContainerNode).isPresent());
+    if (force || !isJson || Arrays.equals(before, after)) {
+      return;
+    }
+    try {
+      Json.read(Inputs.text(after, DRAFT, DRAFT));
+    } catch (JsonProcessingException notJson) {
+      throw CliException.badInput(DRAFT, Json.problem(notJson))
+          .withAdvice(
+              "Nothing was changed. Correct the draft, or add --force to save it as it is.");
+    }
   }
 
   private static boolean endsLine(byte[] text) {

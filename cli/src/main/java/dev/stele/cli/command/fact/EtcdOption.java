@@ -17,6 +17,10 @@ final class EtcdOption {
     return KeyScope.key(given, etcd);
   }
 
+  KeyScope exact(String given) {
+    return KeyScope.of(given, etcd, true);
+  }
+
   KeyScope prefix(String given) {
     return KeyScope.of(given, etcd, false);
   }

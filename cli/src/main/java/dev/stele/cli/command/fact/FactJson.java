@@ -142,6 +142,11 @@ public final class FactJson {
           : BodyFormat.decode(kind, fact.body());
     }
 
+    /** The body for people: a value that is text is shown without its wrapper and base64. */
+    JsonNode readable(Fact<byte[]> fact) {
+      return FactValues.text(FactValues.of(fact)).isPresent() ? FactValues.shown(fact) : of(fact);
+    }
+
     /** Without a response, the type is inferred from the body, which is shown in any case. */
     private boolean isBytes(String kind) {
       FactKey<KindPolicy> key = Keys.kind(kind);

@@ -12,6 +12,7 @@ import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.error.Reason;
 import dev.stele.server.api.text.Values;
@@ -76,6 +77,17 @@ final class FactValues {
         : toBody(key, value, field, field);
   }
 
+  /** That of a config; otherwise empty. */
+  static String contentType(Fact<byte[]> fact) {
+    return isConfig(fact)
+        ? BodyFormat.decode(CONFIG, fact.body()).path("contentType").asText()
+        : "";
+  }
+
+  private static boolean isConfig(Fact<byte[]> fact) {
+    return BodyFormat.kindOf(fact.key().text()).equals(CONFIG);
+  }
+
   private static String contentType(byte[] value, String file) {
     if (file.endsWith(".properties")) {
       return "text/x-java-properties";
@@ -112,7 +124,7 @@ final class FactValues {
   }
 
   static CliException notFound(String key) {
-    return new CliException(Reason.NOT_FOUND, key + " does not exist", "key")
+    return new CliException(Reason.NOT_FOUND, Printable.name(key) + " does not exist", "key")
         .withAdvice("Nothing was changed. 'stele put KEY VALUE' creates a fact.");
   }
 }

@@ -4,12 +4,19 @@ package dev.stele.cli.command.fact;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.BooleanNode;
+import com.fasterxml.jackson.databind.node.LongNode;
+import com.fasterxml.jackson.databind.node.NullNode;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.stele.cli.CliException;
 import dev.stele.cli.output.BodyFormat;
+import java.util.List;
+import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** One {@code --where}: a field of a JSON value equals a text, or does not. */
+/** One {@code --where}: a field of a value equals a text, or does not. */
 record FieldFilter(String path, String wanted, boolean isNegated) {
   static FieldFilter parse(String given) {
     Matcher form = Pattern.compile("(?s)\\.?([^=!<>]+)(!=|==?)(.*)").matcher(given);
@@ -21,12 +28,52 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
         form.group(1).strip(), form.group(3).strip(), form.group(2).equals("!="));
   }
 
-  boolean hasField(JsonNode value) {
-    return !find(value, path).isMissingNode();
+  /**
+   * This filter with the field and the value spelled as the messages of {@code kind} print them.
+   *
+   * @throws CliException if the field cannot have the value
+   */
+  FieldFilter forKind(String kind) {
+    FieldDescriptor field =
+        BodyFormat.fieldsOf(kind).stream()
+            .filter(it -> it.getJsonName().equals(path) || it.getName().equals(path))
+            .findFirst()
+            .orElse(null);
+    if (field == null) {
+      return this;
+    }
+    List<String> values =
+        switch (field.getJavaType()) {
+          case BOOLEAN -> List.of("true", "false");
+          case ENUM ->
+              field.getEnumType().getValues().stream().map(EnumValueDescriptor::getName).toList();
+          default -> List.of();
+        };
+    if (values.isEmpty()) {
+      return new FieldFilter(field.getJsonName(), wanted, isNegated);
+    }
+    // Some enums' values start with their name, which users omit.
+    String prefix = values.get(0).replaceFirst("[^_]*$", "");
+    String name = wanted.replace("\"", "").replace('-', '_');
+    return values.stream()
+        .filter(it -> it.equalsIgnoreCase(name) || it.equalsIgnoreCase(prefix + name))
+        .findFirst()
+        .map(it -> new FieldFilter(field.getJsonName(), it, isNegated))
+        .orElseThrow(
+            () ->
+                CliException.badInput(
+                    "--where",
+                    "the field %s of kind %s cannot be '%s'; its values are %s"
+                        .formatted(path, kind, wanted, String.join(", ", values))));
   }
 
-  boolean matches(JsonNode value) {
-    return isWanted(find(value, path)) != isNegated;
+  boolean hasField(Document value) {
+    return !find(value.fields(), path).isMissingNode();
+  }
+
+  boolean matches(Document value) {
+    JsonNode field = find(value.fields(), path);
+    return (isWanted(field) || (!value.isTyped() && isWanted(typed(field)))) != isNegated;
   }
 
   private boolean isWanted(JsonNode field) {
@@ -34,6 +81,17 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
         || FactValues.json(wanted.getBytes(UTF_8))
             .filter(json -> json.equals(BodyFormat::compareValues, field))
             .isPresent();
+  }
+
+  /** What YAML and Spring take a text for, if it is a boolean, null or a whole number. */
+  private static JsonNode typed(JsonNode field) {
+    String text = field.isTextual() ? field.textValue().toLowerCase(Locale.ROOT) : "?";
+    return switch (text) {
+      case "true", "yes", "on" -> BooleanNode.TRUE;
+      case "false", "no", "off" -> BooleanNode.FALSE;
+      case "null", "~" -> NullNode.getInstance();
+      default -> text.matches("-?\\d{1,18}") ? LongNode.valueOf(Long.parseLong(text)) : field;
+    };
   }
 
   /** A name may have dots itself, as labels do. */

@@ -10,6 +10,7 @@ import dev.stele.cli.Moment;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.StrictOption;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Printable;
@@ -62,6 +63,10 @@ public final class GetCommand extends StoreCommand {
       description = "Write only the value, as 'put' took it: for a config, its document.")
   private boolean value;
 
+  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
+  @Mixin
+  private StrictOption strict = new StrictOption();
+
   @Override
   protected void take(PlainArguments given) {
     super.take(given);
@@ -89,14 +94,19 @@ public final class GetCommand extends StoreCommand {
                 () ->
                     new CliException(
                         Reason.NOT_FOUND,
-                        key
+                        Printable.name(key)
                             + " does not exist at "
                             + (mode instanceof ReadMode.At at
                                 ? "revision " + at.revision()
                                 : place(info)),
                         "key"));
     if (raw || value) {
-      terminal().out().writeBytes(raw ? fact.body() : FactValues.of(fact));
+      byte[] bytes = raw ? fact.body() : FactValues.of(fact);
+      FactValues.text(bytes)
+          .filter(text -> value && terminal().showsOutput())
+          .ifPresentOrElse(
+              text -> terminal().out().print(Printable.document(text)),
+              () -> terminal().out().writeBytes(bytes));
       return ExitCode.OK;
     }
     FactJson json = new FactJson(new BodyViews(client));

@@ -69,14 +69,15 @@ public final class HistoryCommand extends StoreCommand {
       changes.addAll(page.changes());
       next = page.next();
     } while (next.isPresent() && changes.size() < limit);
-    FactJson json = new FactJson(new BodyViews(client));
+    BodyViews bodies = new BodyViews(client);
+    FactJson json = new FactJson(bodies);
     if (isJson()) {
       ObjectNode document = Json.object().put("key", key);
       document.set("changes", Json.array(changes, json::change));
       print(document.put("more", next.isPresent()));
     } else {
       if (!changes.isEmpty()) {
-        print(table(changes, json));
+        print(table(changes, bodies));
       }
       print(
           Table.count(changes.size(), "change") + (next.isPresent() ? ", and there are more" : ""));
@@ -84,7 +85,7 @@ public final class HistoryCommand extends StoreCommand {
     return ExitCode.OK;
   }
 
-  private static Table table(List<FactChange<byte[]>> changes, FactJson json) {
+  private static Table table(List<FactChange<byte[]>> changes, BodyViews bodies) {
     // TIME is last, because scripts select the other columns by position.
     Table table = new Table("REVISION", "TYPE", "VERSION", "BY", "BODY", "TIME");
     for (FactChange<byte[]> change : changes) {
@@ -93,7 +94,7 @@ public final class HistoryCommand extends StoreCommand {
           change.fact().isPresent() ? "PUT" : "DELETE",
           change.fact().map(fact -> Long.toString(fact.version())).orElse("-"),
           Table.orDash(change.by()),
-          change.fact().map(fact -> Json.write(json.fact(fact).get("body"))).orElse("-"),
+          change.fact().map(fact -> Json.write(bodies.readable(fact))).orElse("-"),
           Moment.show(change.time()));
     }
     return changes.stream().allMatch(change -> change.by().isEmpty()) ? table.without("BY") : table;

@@ -95,4 +95,14 @@ record KeyScope(String prefix, Form form, boolean isExact) {
     String text = shown(key);
     return Printable.of(text).equals(text) ? text : key.text();
   }
+
+  /** The same for people, who could not see a space at its end. */
+  String visible(FactKey<?> key) {
+    String text = printed(key);
+    if (Printable.name(text).equals(text) || !key.text().startsWith(ETCD_KEYS)) {
+      return Printable.name(text);
+    }
+    // This form can be given to a command.
+    return Printable.name(KeyText.shown(key.text())).replace(Printable.name(" "), "\\x20");
+  }
 }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
+import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Table;
@@ -71,10 +70,17 @@ public final class ListCommand extends StoreCommand {
       names = "--where",
       paramLabel = "FIELD=VALUE",
       description =
-          "Only JSON values with this field, such as labels.zone=b; != negates. May be repeated. The client reads all of PREFIX.")
+          "Only JSON, YAML or properties with this field, such as labels.zone=b; != negates. Other values are reported, and never match. May be repeated. The client reads all of PREFIX.")
   private List<String> where = new ArrayList<>();
 
+  @Option(
+      names = "--strict",
+      description = "Exit with code 5 if --where cannot read a value, or no value has its field.")
+  private boolean strict;
+
   private List<FieldFilter> filters = List.of();
+  private long unreadable;
+  private boolean hasRead;
 
   /** The filters whose field no value has had, probably because of a typo. */
   private final List<FieldFilter> unseen = new ArrayList<>();
@@ -93,7 +99,8 @@ public final class ListCommand extends StoreCommand {
   @Override
   protected void prepare() {
     Require.atLeast("--limit", limit, 1);
-    filters = where.stream().map(FieldFilter::parse).toList();
+    String kind = BodyFormat.kindOf(etcd.prefix(prefix).prefix());
+    filters = where.stream().map(FieldFilter::parse).map(it -> forKind(it, kind)).toList();
     unseen.addAll(filters);
   }
 
@@ -118,7 +125,8 @@ public final class ListCommand extends StoreCommand {
       }
       if (more || page.next().isEmpty()) {
         end(page, more);
-        return ExitCode.OK;
+        boolean isDoubtful = unreadable > 0 || (hasRead && !unseen.isEmpty());
+        return strict && isDoubtful ? ExitCode.UNDECIDED : ExitCode.OK;
       }
       page = page(client, mode, page.next());
     }
@@ -128,9 +136,25 @@ public final class ListCommand extends StoreCommand {
     if (filters.isEmpty()) {
       return true;
     }
-    JsonNode json = FactValues.json(FactValues.of(fact)).orElse(MissingNode.getInstance());
-    unseen.removeIf(filter -> filter.hasField(json));
-    return filters.stream().allMatch(filter -> filter.matches(json));
+    Document value = Document.of(fact).orElse(null);
+    if (value == null) {
+      unreadable++;
+      note(
+          "warning: --where skips "
+              + etcd.prefix(prefix).visible(fact.key())
+              + ": its value is not one valid JSON, YAML or properties document");
+      return false;
+    }
+    hasRead = true;
+    // A prefix may span several kinds.
+    String kind = BodyFormat.kindOf(fact.key().text());
+    unseen.removeIf(filter -> forKind(filter, kind).hasField(value));
+    return filters.stream().allMatch(filter -> forKind(filter, kind).matches(value));
+  }
+
+  /** A config's fields are those of its document. */
+  private static FieldFilter forKind(FieldFilter filter, String kind) {
+    return FactValues.isMessage(kind) ? filter.forKind(kind) : filter;
   }
 
   private Page<byte[]> page(StoreClient client, ReadMode mode, Optional<PageToken> from)
@@ -167,7 +191,7 @@ public final class ListCommand extends StoreCommand {
               ? ""
               : Json.write(
                   value || scope.isEtcd() ? FactValues.shown(fact) : json.fact(fact).get("body"));
-      table.row(scope.printed(fact.key()), fact.modRevision(), fact.version(), lease, body);
+      table.row(scope.visible(fact.key()), fact.modRevision(), fact.version(), lease, body);
     }
     if (!facts.isEmpty()) {
       print(keysOnly ? table.without("BODY") : table);
@@ -187,7 +211,8 @@ public final class ListCommand extends StoreCommand {
     unseen.forEach(
         filter -> note("warning: no value has the field " + Printable.of(filter.path())));
     if (isJson()) {
-      print("],\"more\":" + more + "}");
+      String skipped = unreadable == 0 ? "" : ",\"unreadable\":" + unreadable;
+      print("],\"more\":" + more + skipped + "}");
     } else {
       String facts = Table.count(shown, "fact");
       print(facts + " at revision " + page.revision() + (more ? ", and there are more" : ""));

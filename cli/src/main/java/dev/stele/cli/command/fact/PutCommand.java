@@ -11,7 +11,6 @@ import dev.stele.cli.StoreCommand;
 import dev.stele.cli.auth.AccessWarnings;
 import dev.stele.cli.auth.PermissionEdits;
 import dev.stele.cli.command.Inputs;
-import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
@@ -36,7 +35,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
@@ -63,9 +61,6 @@ import picocli.CommandLine.Parameters;
       "  stele put desired/prod/web --replicas 5 --guard controllers/scheduler:41"
     })
 public final class PutCommand extends StoreCommand {
-  private static final Set<String> WRAPPER =
-      Set.of("contentType", "content_type", "document", "sha256");
-
   @Parameters(index = "0", paramLabel = "KEY", description = EtcdOption.KEY)
   private String key = "";
 
@@ -109,7 +104,7 @@ public final class PutCommand extends StoreCommand {
         names = "--file",
         paramLabel = "FILE",
         description =
-            "A file with the value, or - for standard input. For a config, a file that has only contentType, document and sha256 is the body, as 'get' prints it.")
+            "A file with the value, or - for standard input. For a config, a wrapper with contentType and a base64 document, as 'get' prints it, is unwrapped.")
     private @Nullable String file;
 
     @Option(
@@ -209,31 +204,12 @@ public final class PutCommand extends StoreCommand {
 
   /** These options take a config's wrapper as well as its document. */
   private byte[] bodyOf(String stored, byte[] given, String option, String file) {
-    JsonNode json =
+    Optional<byte[]> wrapper =
         BodyFormat.kindOf(stored).equals(FactValues.CONFIG)
-            ? FactValues.json(given).orElse(null)
-            : null;
-    if (json != null
-        && json.isObject()
-        && json.properties().stream().allMatch(field -> WRAPPER.contains(field.getKey()))) {
-      boolean isMeant = json.has("contentType") || json.has("content_type");
-      String instead = "to store it as the document, pipe it to 'stele put KEY -'";
-      try {
-        byte[] wrapper = BodyFormat.encode(FactValues.CONFIG, Json.write(json));
-        if (!isMeant) {
-          warnInText(option + " is read as a config's wrapper; " + instead);
-        }
-        return wrapper;
-      } catch (BadBodyException bad) {
-        if (isMeant) {
-          throw CliException.badInput(option, bad.getMessage() + "; " + instead);
-        }
-      }
-    } else if (json != null && (json.has("contentType") || json.has("document"))) {
-      warnInText(
-          option + " has fields that a config's wrapper lacks, so all of it is the document");
-    }
-    return FactValues.toBody(stored, given, option, file);
+            ? FactValues.json(given)
+                .flatMap(json -> ConfigWrapper.body(json, option, this::warnInText))
+            : Optional.empty();
+    return wrapper.orElseGet(() -> FactValues.toBody(stored, given, option, file));
   }
 
   /**

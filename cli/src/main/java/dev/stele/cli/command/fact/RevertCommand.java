@@ -177,7 +177,7 @@ public final class RevertCommand extends DifferenceCommand {
                       "the prefix "
                           + prefix
                           + " also covers "
-                          + scope.printed(key)
+                          + scope.visible(key)
                           + ": end it with /, or add --exact for one key"));
     }
   }

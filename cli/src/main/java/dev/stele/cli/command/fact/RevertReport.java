@@ -124,7 +124,7 @@ final class RevertReport {
     line(
         label
             + " "
-            + comparison.scope().printed(step.key())
+            + comparison.scope().visible(step.key())
             + (step.reason().isEmpty() ? "" : " (" + step.reason() + ")"));
   }
 

@@ -42,12 +42,12 @@ import picocli.CommandLine.Spec;
       "With -o json, a PROGRESS line says that everything through its revision was"
           + " printed. The facts of --initial are PUT lines with their mod revision,"
           + " marked as initial and followed by a PROGRESS line.",
-      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A failed run is reported, and retried with a backoff of 1 to 30 s until the watch ends."
+      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A run that fails or cannot start is reported, and retried with a backoff of 1 to 30 s until the watch ends."
     },
     footer = {
       "  stele watch desired/prod/",
       "  stele watch desired/ --initial -o json",
-      "  stele watch config/ --initial -- printenv STELE_EVENT_KEY",
+      "  stele watch config/web --exact --initial -- printenv STELE_EVENT_KEY",
       "  stele watch --from 120 --count 10 --node 127.0.0.1:7410"
     })
 public final class WatchCommand extends StoreCommand {
@@ -59,6 +59,9 @@ public final class WatchCommand extends StoreCommand {
   private String prefix = "";
 
   @Mixin private EtcdOption etcd = new EtcdOption();
+
+  @Option(names = "--exact", description = "PREFIX is one whole key.")
+  private boolean exact;
 
   @Parameters(
       index = "1..*",
@@ -122,6 +125,9 @@ public final class WatchCommand extends StoreCommand {
   protected void prepare() {
 
     Require.atLeast("--count", count, 1);
+    if (exact && prefix.isEmpty()) {
+      throw CliException.badInput("--exact", "needs a key");
+    }
     if (progress.compareTo(WatchBuilder.MIN_PROGRESS) < 0
         || progress.compareTo(WatchBuilder.MAX_PROGRESS) > 0) {
       throw CliException.badInput(
@@ -148,7 +154,7 @@ public final class WatchCommand extends StoreCommand {
         new WatchPrinter(
             terminal(),
             isJson(),
-            etcd.prefix(prefix),
+            scope(),
             new BodyViews(client),
             count == null ? Long.MAX_VALUE : count,
             name != null,
@@ -158,7 +164,7 @@ public final class WatchCommand extends StoreCommand {
     printer.follow(watch);
     awaitBegin(client, watch, printer);
     if (!isJson()) {
-      etcd.prefix(prefix).doubt().ifPresent(this::note);
+      scope().doubt().ifPresent(this::note);
     }
     WatchRunner runs = runner;
     if (runs == null) {
@@ -171,6 +177,10 @@ public final class WatchCommand extends StoreCommand {
       await(printer.done());
     }
     return code;
+  }
+
+  private KeyScope scope() {
+    return exact ? etcd.exact(prefix) : etcd.prefix(prefix);
   }
 
   private void awaitBegin(StoreClient client, Watch watch, WatchPrinter printer) throws Exception {
@@ -191,7 +201,7 @@ public final class WatchCommand extends StoreCommand {
   }
 
   private WatchBuilder builder(StoreClient client) {
-    Selector selector = etcd.prefix(prefix).selector();
+    Selector selector = scope().selector();
     WatchBuilder watch = client.watch(selector).progressEvery(progress);
     if (start != null && start.initial) {
       watch.fromInitialState();

@@ -68,7 +68,7 @@ final class WatchPrinter implements WatchListener {
     this.terminal = terminal;
     this.json = json;
     this.scope = scope;
-    this.bodies = scope.isEtcd() && !json ? FactValues::shown : bodies::of;
+    this.bodies = json ? bodies::of : bodies::readable;
     this.runner = runner;
     this.left = count;
     this.reports = reports;
@@ -276,7 +276,7 @@ final class WatchPrinter implements WatchListener {
   }
 
   private String shown(FactKey<?> key) {
-    return json ? key.text() : scope.printed(key);
+    return json ? key.text() : runner == null ? scope.visible(key) : scope.printed(key);
   }
 
   private boolean take() {

@@ -29,6 +29,10 @@ final class WatchRunner {
 
   private static final int CHANGE_OVERHEAD_BYTES = 512;
   private static final int STOP_SECONDS = 10;
+
+  /** A shell's exit code for a program that it cannot find. */
+  private static final int NOT_STARTED = 127;
+
   private static final long MAX_BACKOFF_SECONDS = 30;
 
   private final Terminal terminal;
@@ -57,14 +61,7 @@ final class WatchRunner {
   /** Fails now instead of at the first change, which may be days away. */
   void requireProgram() {
     String name = program.get(0);
-    Stream<Path> candidates =
-        name.contains("/")
-            ? Stream.of(Path.of(name))
-            : Stream.of(System.getenv().getOrDefault("PATH", "/bin:/usr/bin").split(":", -1))
-                .map(directory -> Path.of(directory, name));
-    if (candidates
-        .map(terminal::resolve)
-        .noneMatch(file -> Files.isRegularFile(file) && Files.isExecutable(file))) {
+    if (!terminal.hasProgram(name)) {
       throw CliException.badInput(
           "COMMAND",
           "'" + name + "' is not an executable program; for a shell command, write -- sh -c '…'");
@@ -148,11 +145,20 @@ final class WatchRunner {
    * Runs until {@link #end} and an empty queue. Returns 0 if each key's last run succeeded, or else
    * the exit code of the last failed run.
    */
-  int runAll() throws IOException {
+  int runAll() {
     int result = ExitCode.OK;
     try {
       for (Change change = take(); change != null; change = take()) {
-        int code = run(change);
+        int code;
+        String outcome;
+        try {
+          code = run(change);
+          outcome = " exited with code " + code;
+        } catch (IOException notStarted) {
+          // A deployment may be replacing the program.
+          code = NOT_STARTED;
+          outcome = " could not start (" + notStarted.getMessage() + ")";
+        }
         if (code == 0) {
           forgetFailure(change.key());
         } else {
@@ -160,8 +166,7 @@ final class WatchRunner {
           terminal.note(
               Printable.of(
                   program.get(0)
-                      + " exited with code "
-                      + code
+                      + outcome
                       + " for "
                       + change.key()
                       + " at revision "

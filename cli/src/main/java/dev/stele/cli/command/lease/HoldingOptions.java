@@ -4,6 +4,7 @@ package dev.stele.cli.command.lease;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Require;
 import dev.stele.client.LeaseOptions;
+import dev.stele.server.api.text.KeyText;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +39,14 @@ final class HoldingOptions {
       description = "Up to 1 KiB of data to store with the lease.")
   private String metadata = "";
 
-  LeaseOptions options() {
+  /** For the lease with this name. */
+  LeaseOptions options(String name) {
+    if (KeyText.isEtcd(name) || name.startsWith(KeyText.STORED_ETCD)) {
+      throw CliException.badInput(
+              "NAME", "'" + name + "' is an etcd key, but a lease does not exclude etcd's locks")
+          .withAdvice(
+              "Nothing was changed. To share a lock with etcd's clients, run 'etcdctl lock' against the etcd listener. Otherwise use a name such as jobs/nightly.");
+    }
     Require.leaseDuration("--wait", wait);
     if (ttl.compareTo(LeaseOptions.MAX_DURATION) > 0) {
       throw CliException.badInput("--ttl", "must be between 500ms and 24h");

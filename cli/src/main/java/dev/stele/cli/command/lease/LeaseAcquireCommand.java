@@ -3,6 +3,7 @@ package dev.stele.cli.command.lease;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.StrictOption;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseOptions;
@@ -33,9 +34,13 @@ public final class LeaseAcquireCommand extends StoreCommand {
 
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
+  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
+  @Mixin
+  private StrictOption strict = new StrictOption();
+
   @Override
   protected int run(StoreClient client) throws Exception {
-    LeaseOptions options = holding.options();
+    LeaseOptions options = holding.options(name);
     LeaseGrant grant = await(client.leases().grant(name, options));
     ObjectNode document = Json.object().put("name", grant.lease().name());
     options.holder().ifPresent(holder -> document.put("holder", holder));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
+import dev.stele.cli.StrictOption;
 import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
@@ -21,14 +22,7 @@ import picocli.CommandLine.Parameters;
           + " exits. COMMAND gets the lease's name in STELE_LEASE and its fencing token in"
           + " STELE_TOKEN.",
       "",
-      "COMMAND runs in its own process group. If the lease cannot be renewed, the group"
-          + " gets SIGTERM shortly before the lease expires, and SIGKILL when it does. It"
-          + " gets SIGKILL immediately if this program is killed or the lease is fenced. A"
-          + " watchdog in a separate session enforces this, even while this program is"
-          + " suspended. Processes that COMMAND leaves in its group are killed too. SIGINT"
-          + " and SIGTERM are passed to COMMAND, which has 10 s to exit; then the lease is"
-          + " released. HUP, QUIT, USR1, USR2, ALRM, WINCH and open file descriptors are"
-          + " passed on too.",
+      "If the lease cannot be renewed, COMMAND and its processes get SIGTERM shortly before the lease expires, and SIGKILL when it does. They get SIGKILL immediately if this program is killed or the lease is fenced. A watchdog enforces this, even while this program is suspended. Processes that COMMAND leaves in its group are killed too. SIGINT and SIGTERM are passed to COMMAND, which has 10 s to exit; then the lease is released. HUP, QUIT, USR1, USR2, ALRM, WINCH and open file descriptors are passed on too. On a terminal, COMMAND can prompt, and handles Ctrl-C itself.",
       "",
       "Processes that COMMAND starts with sudo are killed with 'sudo -n kill'. If that"
           + " is not allowed, they can be asked to stop but not forced to, and a warning is"
@@ -60,9 +54,13 @@ public final class LeaseHoldCommand extends HoldingCommand {
 
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
+  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
+  @Mixin
+  private StrictOption strict = new StrictOption();
+
   @Override
   protected int run(StoreClient client) throws Exception {
-    LeaseOptions options = holding.options();
+    LeaseOptions options = holding.options(name);
     LeaseHandle lease = await(client.leases().acquire(name, options));
     return runUnder(new Holding(lease, Map.of(), lease::release), command);
   }

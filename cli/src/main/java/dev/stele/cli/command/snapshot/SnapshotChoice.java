@@ -64,6 +64,7 @@ final class SnapshotChoice {
   }
 
   private final List<Candidate> left;
+  private final List<String> doubts = new ArrayList<>();
   private final Identities identities;
   private final BiConsumer<String, String> rejected;
 
@@ -82,6 +83,7 @@ final class SnapshotChoice {
       throw new UndecidedException(
           "no file is a sound snapshot of all facts. Recover another node, or add an older backup");
     }
+    List<Candidate> all = List.copyOf(left);
     if (left.size() > 1) {
       requireOneHistory();
       reject(
@@ -126,7 +128,23 @@ final class SnapshotChoice {
     reject(
         it -> !it.equals(best),
         "its log is no newer, by term and then revision, than that of " + best.name());
+    all.forEach(it -> doubtAlarm(it, best));
     return best;
+  }
+
+  /** Why the choice is only a guess; empty if it is proven. */
+  List<String> doubts() {
+    return List.copyOf(doubts);
+  }
+
+  private void doubtAlarm(Candidate file, Candidate best) {
+    if (file.equals(best) && file.alarm().isEmpty()) {
+      doubts.add(file.name() + " does not record its node's alarms");
+    } else if (file.equals(best) && file.hasAlarm()) {
+      doubts.add("the node of " + file.name() + " had an alarm");
+    } else if (file.hasAlarm() && file.revision() > best.committed()) {
+      doubts.add(file.name() + " may have later writes, but its node had an alarm");
+    }
   }
 
   private void requireOneHistory() throws UndecidedException {
@@ -155,11 +173,13 @@ final class SnapshotChoice {
     }
     switch (found.verdict()) {
       case CONTINUES -> reject(backup::equals, log.name() + " has its last write, and later ones");
-      case PLAUSIBLE ->
-          reject(
-              backup::equals,
-              "%s is longer, and no fact contradicts. That is no proof: use %s if the recovered node was cut off before that file was saved"
-                  .formatted(log.name(), backup.name()));
+      case PLAUSIBLE -> {
+        doubts.add("nothing proves that " + log.name() + " continues " + backup.name());
+        reject(
+            backup::equals,
+            "%s is longer, and no fact contradicts. That is no proof: use %s if the recovered node was cut off before that file was saved"
+                .formatted(log.name(), backup.name()));
+      }
       case DIVERGES ->
           reject(
               log::equals,

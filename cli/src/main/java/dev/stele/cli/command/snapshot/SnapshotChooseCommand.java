@@ -27,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele snapshot choose}. */
@@ -47,6 +48,11 @@ public final class SnapshotChooseCommand extends OutputCommand {
 
   @Mixin private IdentityOption identity = new IdentityOption();
 
+  @Option(
+      names = "--strict",
+      description = "Exit with code 5 if the choice is a guess. In JSON, proven is then false.")
+  private boolean strict;
+
   private final Map<String, String> rejected = new LinkedHashMap<>();
 
   @Override
@@ -57,7 +63,9 @@ public final class SnapshotChooseCommand extends OutputCommand {
       for (Path file : new LinkedHashSet<>(files)) {
         read(file, identities).ifPresent(candidates::add);
       }
-      Candidate best = new SnapshotChoice(candidates, identities, rejected::put).choose();
+      SnapshotChoice choice = new SnapshotChoice(candidates, identities, rejected::put);
+      Candidate best = choice.choose();
+      List<String> doubts = choice.doubts();
       if (best.hasAlarm()) {
         terminal()
             .note(
@@ -72,13 +80,20 @@ public final class SnapshotChooseCommand extends OutputCommand {
                       .note(
                           "warning: %s does not record its node's alarms. Recover it again with this release"
                               .formatted(it.name())));
+      ObjectNode chosen =
+          SnapshotJson.of(best.header()).put("file", best.name()).put("proven", doubts.isEmpty());
+      doubts.forEach(chosen.putArray("doubts")::add);
+      if (strict && !doubts.isEmpty()) {
+        report(chosen, best.name() + " is only a guess: " + String.join("; ", doubts));
+        return ExitCode.UNDECIDED;
+      }
       report(
-          SnapshotJson.of(best.header()).put("file", best.name()),
+          chosen,
           "restore " + best.name() + " (revision " + best.revision() + "), and keep all files");
       return ExitCode.OK;
     } catch (UndecidedException e) {
       report(
-          Json.object().putNull("file").put("undecided", e.getMessage()),
+          Json.object().putNull("file").put("proven", false).put("undecided", e.getMessage()),
           "cannot choose: " + e.getMessage());
       return ExitCode.REFUSED;
     }

@@ -22,7 +22,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /** Runs commands in this process as one caller, over one connection. */
-final class CliUser implements AutoCloseable {
+public final class CliUser implements AutoCloseable {
   final StoreClient store;
   final Map<String, String> environment = new HashMap<>();
   private final Path directory;
@@ -36,8 +36,12 @@ final class CliUser implements AutoCloseable {
 
   /** Standard input and output have one character for each byte. */
   Result piped(String in, String... args) {
+    return piped(in, new ByteArrayOutputStream(), args);
+  }
+
+  /** The same, where standard error can be read meanwhile. */
+  Result piped(String in, ByteArrayOutputStream err, String... args) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    ByteArrayOutputStream err = new ByteArrayOutputStream();
     Terminal terminal =
         new Terminal(
             new PrintStream(out, true, UTF_8),
@@ -46,7 +50,7 @@ final class CliUser implements AutoCloseable {
             environment,
             directory,
             false,
-            (endpoints, timeout) -> unclosable());
+            (endpoints, timeout) -> unclosable(store));
     return new Result(Cli.run(terminal, args), out.toString(ISO_8859_1), err.toString(UTF_8));
   }
 
@@ -65,7 +69,7 @@ final class CliUser implements AutoCloseable {
   }
 
   /** Splits a line as a shell would, if it has only single quotes. */
-  static String[] words(String line) {
+  public static String[] words(String line) {
     return Pattern.compile("'[^']*'|\\S+")
         .matcher(line)
         .results()
@@ -73,7 +77,7 @@ final class CliUser implements AutoCloseable {
         .toArray(String[]::new);
   }
 
-  private StoreClient unclosable() {
+  public static StoreClient unclosable(StoreClient store) {
     return (StoreClient)
         Proxy.newProxyInstance(
             StoreClient.class.getClassLoader(),

@@ -114,12 +114,12 @@ final class EverydayCommandsTest {
       assertThat(cli.ok("get", "config/wrapped"))
           .startsWith(wrapper + "\nrevision")
           .hasLineCount(2);
-      assertThat(
-              cli.piped(wrapper.replace("aGk=", "?"), "put", "config/wrapped", option, "-").code())
-          .isEqualTo(2);
       assertThat(cli.run("get", "config/wrapped").err()).contains("--value").endsWith(": hi\n");
-      assertThat(cli.piped("{}", "put", "config/wrapped", option, "-").err()).contains("wrapper");
+      cli.okWith("{}", "put", "config/wrapped", option, "-");
+      assertThat(value("config/wrapped")).isEqualTo("{}");
     }
+    assertThat(cli.run("put", "config/wrapped", "--json", wrapper.replace("aGk=", "?")).code())
+        .isEqualTo(2);
     cli.ok("put", "config/wrapped", wrapper);
     assertThat(value("config/wrapped")).isEqualTo(wrapper);
   }

@@ -73,6 +73,24 @@ final class SnapshotChoiceTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "abc term=1, ab, 0",
+    "abc, ab term=1 alarm=corrupt, 0",
+    "abb term=1, ab, 5",
+    "a, abc term=1 alarm=corrupt, 5",
+    "abB term=1, ab, 1"
+  })
+  void strictAcceptsOnlyAProvenChoice(String one, String two, int code) throws IOException {
+    write("one", one);
+    write("two", two);
+    CliRun cli = new CliRun();
+    cli.in(folder);
+    assertThat(cli.run("snapshot", "choose", "one", "two", "-o", "json").out())
+        .contains("\"proven\":" + (code == 0));
+    assertThat(cli.run("snapshot", "choose", "one", "two", "--strict").code()).isEqualTo(code);
+  }
+
   @Test
   void aLogThatTheBackupCoversStillOutranksACutOffLeader() throws IOException {
     write("old", "aaaa term=1");

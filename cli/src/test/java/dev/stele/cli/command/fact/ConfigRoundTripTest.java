@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.BooleanNode;
+import com.fasterxml.jackson.databind.node.IntNode;
+import com.fasterxml.jackson.databind.node.NullNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import com.google.protobuf.ByteString;
+import dev.stele.cli.output.BodyFormat;
+import dev.stele.cli.output.Json;
+import dev.stele.server.api.text.Values;
+import net.jqwik.api.Arbitraries;
+import net.jqwik.api.Arbitrary;
+import net.jqwik.api.Example;
+import net.jqwik.api.ForAll;
+import net.jqwik.api.Property;
+import net.jqwik.api.Provide;
+
+/** What {@code put --file} stores is what {@code get --value} prints. */
+final class ConfigRoundTripTest {
+  private static final String KEY = "config/web";
+
+  /** As in the command. */
+  private static byte[] roundTrip(JsonNode file) {
+    byte[] bytes = Json.write(file).getBytes(UTF_8);
+    return FactValues.of(
+        KEY,
+        ConfigWrapper.body(file, "--file", warning -> {})
+            .orElseGet(() -> FactValues.toBody(KEY, bytes, "--file", "web.json")));
+  }
+
+  @Property(tries = 2_000)
+  void aDocumentIsStoredAsItIs(@ForAll("documents") JsonNode document) {
+    assertThat(roundTrip(document)).asString(UTF_8).isEqualTo(Json.write(document));
+  }
+
+  @Property(tries = 200)
+  void aPrintedWrapperIsUnwrapped(@ForAll byte[] document, @ForAll boolean hasType) {
+    byte[] body =
+        Values.toBody(KEY, ByteString.copyFrom(document), hasType ? "a/b" : "").toByteArray();
+    assertThat(roundTrip(BodyFormat.decode("config", body))).isEqualTo(document);
+  }
+
+  @Example
+  void aWrapperMayOmitItsEmptyFields() {
+    assertThat(roundTrip(Json.object().put("document", "aGk="))).asString(UTF_8).isEqualTo("hi");
+  }
+
+  @Provide
+  Arbitrary<JsonNode> documents() {
+    Arbitrary<JsonNode> scalars =
+        Arbitraries.oneOf(
+            Arbitraries.of("", "test", "readme", "a b", "index.html", "text/html")
+                .map(TextNode::valueOf),
+            Arbitraries.integers().map(IntNode::valueOf),
+            Arbitraries.<JsonNode>of(NullNode.getInstance(), BooleanNode.TRUE));
+    return Arbitraries.recursive(() -> scalars, ConfigRoundTripTest::containers, 0, 2)
+        .filter(json -> !isWrapper(json));
+  }
+
+  private static Arbitrary<JsonNode> containers(Arbitrary<JsonNode> values) {
+    Arbitrary<String> names =
+        Arbitraries.of("contentType", "content_type", "document", "sha256", "base64", "port");
+    return Arbitraries.oneOf(
+        Arbitraries.maps(names, values).ofMaxSize(3).map(it -> Json.object().<JsonNode>setAll(it)),
+        values.list().ofMaxSize(2).map(items -> Json.array(items, item -> item)));
+  }
+
+  /** Valid base64 with a media type, or with both other fields. */
+  private static boolean isWrapper(JsonNode json) {
+    JsonNode type = json.path(json.has("contentType") ? "contentType" : "content_type");
+    return json.path("document").isTextual()
+        && json.get("document").textValue().matches("|test")
+        && !json.has("base64")
+        && !json.has("port")
+        && (type.asText().contains("/") || (!type.isMissingNode() && json.has("sha256")));
+  }
+}

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.cli.CliRun.Result;
+import dev.stele.server.testing.StoreExtension;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A script gets what it asked for, or an error. */
+@Tag("integration")
+@EnabledOnOs(OS.LINUX)
+final class ScriptOutcomesTest {
+  @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(1).secure().build();
+  @TempDir static Path directory;
+  private static CliUser cli;
+
+  @BeforeAll
+  static void connect() throws Exception {
+    cli = new CliUser(STORE.endpoints(), STORE.admin("root"), directory);
+    script("deploy", "exit 9");
+  }
+
+  @AfterAll
+  static void close() {
+    cli.close();
+  }
+
+  private static Path script(String name, String text) throws IOException {
+    Path file = Files.writeString(directory.resolve(name), "#!/bin/sh\n" + text + "\n");
+    assertThat(file.toFile().setExecutable(true)).isTrue();
+    return file;
+  }
+
+  private static Result run(String line) {
+    return cli.run(CliUser.words(line));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "lock x, --context staging apply, --context staging -- ./deploy apply",
+    "lock x, apply --ttl=5s, --ttl=5s -- ./deploy apply",
+    "lock x, --timeout never, --timeout never -- ./deploy",
+    "lock x, --help, --help -- ./deploy",
+    "lock --wait 1s x, -V, -V -- ./deploy",
+    "lock x, checkout -- file, -- ./deploy checkout file",
+    "lease hold x --ttl 5s, -otable, -otable -- ./deploy",
+    "member register x --address a:1, --label a=b, --label a=b -- ./deploy",
+    "watch config/, --count 1, --count 1 -- ./deploy"
+  })
+  void anOptionAfterTheCommandIsRefusedWithBothReadings(String head, String tail, String ours) {
+    Result result = run(head + " ./deploy " + tail);
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err())
+        .contains("For COMMAND: stele " + head + " -- ./deploy " + tail + "\n")
+        .contains("For Stele: stele " + head + " " + ours + "\n");
+  }
+
+  @Test
+  void aCommandIsNeverTakenForAMissingName() {
+    for (String line : List.of("lock -- ./deploy true", "watch -- ./deploy")) {
+      assertThat(run(line).err()).contains("is missing before --");
+    }
+    assertThat(run("lock -- plain-name true").code()).isZero();
+    assertThat(run("lock plain-name test -1 = x1").code()).isEqualTo(1);
+  }
+
+  @Test
+  void aLockOnAnEtcdKeyIsRefused() {
+    for (String name : List.of("/jobs/a", "etcd:/jobs/a", "etcd:a", "stele-etcd/=a")) {
+      for (String line : List.of("lock NAME -- true", "lease acquire NAME --ttl 5s")) {
+        Result result = run(line.replace("NAME", name));
+        assertThat(result.code()).isEqualTo(2);
+        assertThat(result.err()).contains("etcdctl lock");
+      }
+    }
+  }
+
+  @Test
+  void aHandlerThatCannotStartIsRetried() throws Exception {
+    cli.ok("put", "config/retry", "first");
+    cli.ok("put", "config/retry-canary", "canary");
+    script("handler", "cat >>handled; [ -e away ] || mv handler away");
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    String[] watch =
+        CliUser.words("watch config/retry --exact --initial --count 3 --timeout 60s -- ./handler");
+    FutureTask<Result> result = new FutureTask<>(() -> cli.piped("", err, watch));
+    new Thread(result).start();
+    await().atMost(RevertCli.MAX_WAIT).until(() -> Files.exists(directory.resolve("away")));
+    cli.ok("put", "config/retry", "second");
+    await().atMost(RevertCli.MAX_WAIT).until(() -> err.toString(UTF_8).contains("could not start"));
+    Files.createSymbolicLink(directory.resolve("handler"), directory.resolve("away"));
+    await()
+        .atMost(RevertCli.MAX_WAIT)
+        .until(() -> Files.readString(directory.resolve("handled")).endsWith("second"));
+    cli.ok("put", "config/retry", "third");
+    assertThat(result.get(60, TimeUnit.SECONDS).code()).isZero();
+    assertThat(directory.resolve("handled")).hasContent("firstsecondthird");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      value = {
+        "a.yaml | env: prod | env=prod | yes",
+        "a | env: prod | env=prod | yes",
+        "a.yaml | env: dev | env=prod | no",
+        "a.yaml | other: 1 | env=prod | no",
+        "a.yml | db:~  ports: [1, 2] | db.ports.1=2 | yes",
+        "a.yaml | base: &b {env: prod}~web:~  <<: *b | web.env=prod | yes",
+        "a.yaml | debug: Yes | debug=true | yes",
+        "a.yaml | country: no | country=no | yes",
+        "a.yaml | version: 1.10 | version=1.1 | no",
+        "a.properties | # comment~db.env : prod | db.env=prod | yes",
+        "a | env=prod~url=http://a:1 | env=prod | yes",
+        "a.yaml | env: dev~---~env: prod | env=prod | unknown",
+        "a.yaml | env: dev~env: prod | env=prod | unknown",
+        "a.yaml | a: &a [*a] | env=prod | unknown",
+        "a | env = \"prod\" | env=prod | unknown",
+        "a | {env:prod} | env=prod | unknown",
+        "a | <env>prod</env> | env=prod | unknown"
+      })
+  void whereReadsADocumentOrReportsIt(String file, String text, String filter, String matches)
+      throws IOException {
+    Files.writeString(directory.resolve(file), text.replace('~', '\n'));
+    cli.ok("put", "config/where/x", "--file", file);
+    for (boolean isNegated : List.of(false, true)) {
+      String where = isNegated ? filter.replace("=", "!=") : filter;
+      Result result = cli.run("list", "config/where/", "--where", where, "-o", "json");
+      assertThat(result.code()).isZero();
+      assertThat(result.out().contains("config/where/x"))
+          .as(where)
+          .isEqualTo(matches.equals(isNegated ? "no" : "yes"));
+      assertThat(result.out().contains("\"unreadable\":1"))
+          .isEqualTo(result.err().contains("skips config/where/x"))
+          .isEqualTo(matches.equals("unknown"));
+    }
+    assertThat(cli.run("list", "config/where/", "--where", filter, "--strict").code())
+        .isEqualTo(matches.equals("unknown") || text.startsWith("other") ? 5 : 0);
+  }
+
+  @Test
+  void whereKnowsTheValuesOfEnumsAndBooleans() {
+    cli.ok("put", "rollout/web", "{\"target\":\"desired/web\",\"phase\":\"PAUSED\"}");
+    assertThat(run("list rollout/ --where phase=paused").out()).contains("rollout/web");
+    assertThat(run("list --where phase!=paused").out()).doesNotContain("rollout/web");
+    for (String line : List.of("member/ --where health!=fine", "desired/ --where paused!=no")) {
+      Result result = run("list " + line);
+      assertThat(result.code()).isEqualTo(2);
+      assertThat(result.err()).contains("its values are");
+    }
+  }
+
+  @Test
+  void strictTellsAbsentAndHeldFromDenied() throws Exception {
+    cli.ok("lease", "acquire", "taken", "--ttl", "1h");
+    try (CliUser denied = new CliUser(STORE.endpoints(), STORE.client("nobody"), directory)) {
+      for (String line :
+          List.of(
+              "get config/absent",
+              "lease show absent",
+              "member show absent",
+              "lease acquire taken --ttl 5s",
+              "lock --wait 0s taken true")) {
+        String strict = line.replaceFirst(" (\\S*absent|taken)", " --strict -o json $1");
+        assertThat(denied.run(CliUser.words(line)).code()).as(line).isEqualTo(1);
+        Result refused = denied.run(CliUser.words(strict));
+        assertThat(refused.code()).as(strict).isEqualTo(5);
+        assertThat(refused.err()).contains("\"reason\":\"FORBIDDEN\"");
+        Result answer = run(strict);
+        assertThat(answer.code()).as(strict).isEqualTo(1);
+        assertThat(answer.err()).containsPattern("\"reason\":\"(NOT_FOUND|LEASE_HELD)\"");
+      }
+    }
+  }
+
+  @Test
+  void tablesShowTextAsText() {
+    long first = Long.parseLong(cli.ok("put", "config/text", "a: 1\n").replaceAll("\\D", ""));
+    cli.ok("put", "config/text", "a: 2\n");
+    for (String line :
+        List.of(
+            "history config/text",
+            "diff config/text --since " + first,
+            "watch config/text --count 2 --timeout 60s --from " + first)) {
+      assertThat(run(line).out()).as(line).contains("\"a: 1\\n\"", "\"a: 2\\n\"");
+      assertThat(run(line + " -o json").out()).as(line).contains("YTogMQo=");
+    }
+  }
+
+  @Test
+  void diffShowsAChangeThatTheValueHides() {
+    long first = Long.parseLong(cli.ok("put", "config/spaced", "{}").replaceAll("\\D", ""));
+    cli.ok("put", "config/spaced", "{ }");
+    assertThat(run("diff config/spaced --since " + first).out()).contains("- \"{}\"", "+ \"{ }\"");
+  }
+
+  @Test
+  void tablesShowInvisibleCharactersInKeys() {
+    long first = Long.parseLong(cli.ok("put", "/seen/a", "1").replaceAll("\\D", ""));
+    cli.ok("put", "/seen/a ", "2");
+    cli.ok("put", "/seen/a" + Character.toString(0xa0), "3");
+    for (String line :
+        List.of(
+            "list /seen/",
+            "diff /seen/ --since " + first,
+            "watch /seen/ --initial --count 3 --timeout 60s")) {
+      assertThat(run(line).out())
+          .as(line)
+          .contains("etcd:/seen/a\\x20 ", "etcd:/seen/a\\xc2\\xa0 ");
+    }
+    assertThat(cli.ok("get", "etcd:/seen/a\\x20", "--value")).isEqualTo("2");
+  }
+
+  @Test
+  void editKeepsBrokenJsonAsADraft() throws IOException {
+    cli.ok("put", "config/json", "{\"a\":1}");
+    cli.environment.put("EDITOR", "echo '{\"a\":' >");
+    Result refused = run("edit config/json");
+    assertThat(refused.code()).isEqualTo(2);
+    assertThat(cli.ok("get", "config/json", "--value")).isEqualTo("{\"a\":1}");
+    String again = RevertCli.printed(refused.err(), "To continue");
+    assertThat(run(again + " --force").code()).isZero();
+    assertThat(cli.ok("get", "config/json", "--value")).isEqualTo("{\"a\":");
+    Files.delete(Path.of(CliUser.words(again)[3]));
+  }
+}
