@@ -58,6 +58,7 @@ final class BadArguments extends Column {
           // Free text.
           ".* reason: (?!null).*",
           "InformerView.by.* value: .*",
+          "Pass.oncePerValue.* value: (?!null|a lone surrogate).*",
           ".*handOver.* to: .*(slash|segment|control character)",
           "(StoreClient.(lock|readWriteLock|semaphore)|ElectorBuilder.address).*(slash|segment|control character)",
           "StoreClient.(lock|readWriteLock|semaphore).*(too long|surrogate)",

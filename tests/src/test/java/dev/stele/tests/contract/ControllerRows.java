@@ -29,6 +29,8 @@ import dev.stele.client.controller.Reconciler;
 import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.informer.Index;
+import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Pool;
@@ -38,6 +40,7 @@ import dev.stele.client.rollout.Plan;
 import dev.stele.client.rollout.Rollouts;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -137,14 +140,20 @@ final class ControllerRows {
           assertThat(pass.attempt()).isPositive();
           assertThat(value(pass.view().get(r.key))).isOne();
           pass.once("create", Effect.repeatable(effects::add));
+          pass.oncePerFact("rent", Effect.repeatable(effects::add));
+          pass.oncePerValue("deploy", "v1", Effect.repeatable(effects::add));
+          pass.setChildren(Kinds.CONFIG, Map.of("0", ConfigDocument.text("text/plain", "child")));
+          assertThat(pass.children(Kinds.CONFIG)).containsOnlyKeys("0");
           pass.delete(owned);
           return Next.done();
         };
-    try (Controller controller =
-        controllerOf(r).owns(Kinds.DESIRED, r.prefix).effects().start(reconciler)) {
+    ControllerBuilder<AtomicLong> builder = controllerOf(r).owns(Kinds.DESIRED, r.prefix).effects();
+    builder.children(Kinds.CONFIG).filter(Kinds.CONFIG, (old, now) -> true);
+    builder.index(Index.of(Kinds.CONFIG, child -> List.of()));
+    try (Controller controller = builder.start(reconciler)) {
       r.started(controller::status);
       until(() -> r.stored(owned).isEmpty());
-      assertThat(effects).hasSize(1);
+      assertThat(effects).hasSize(3);
       r.together(
           i -> assertThat(controller.settle(r.key.name(), "other", Effect.Seen.DONE)).isFalse());
     }

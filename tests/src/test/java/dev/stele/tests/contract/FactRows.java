@@ -108,6 +108,9 @@ final class FactRows {
   static void declare(Run r) throws Exception {
     r.together(i -> await(r.store.facts().declare(Kinds.json(r.name), KindPolicy.json())));
     assertThat(r.stored(Keys.kind(r.name))).isPresent();
+    record Typed(int replicas) {}
+    r.together(i -> await(r.store.facts().declare(Kinds.json(r.name + "-typed", Typed.class))));
+    assertThat(r.stored(Keys.kind(r.name + "-typed"))).isPresent();
   }
 
   static void transaction(Run r) throws Exception {

@@ -397,13 +397,15 @@ public final class Controllers implements AutoCloseable {
 
     @Override
     public ControllerBuilder<T> children(FactKind<?> childKind) {
-      sources.children(Objects.requireNonNull(childKind, "childKind"));
+      Names.prefix(childKind.name(), "");
+      sources.children(childKind);
       return this;
     }
 
     @Override
     public <S> ControllerBuilder<T> filter(
         FactKind<S> filtered, BiPredicate<? super Fact<S>, ? super Fact<S>> relevant) {
+      Names.prefix(filtered.name(), "");
       sources.filter(new ChangeFilter<>(filtered, Objects.requireNonNull(relevant, "relevant")));
       return this;
     }

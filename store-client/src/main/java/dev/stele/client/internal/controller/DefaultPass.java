@@ -7,6 +7,7 @@ import dev.stele.client.Facts;
 import dev.stele.client.controller.Effect;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.controller.ControllerContext.Spec;
 import dev.stele.client.kind.FactKind;
 import java.util.Map;
@@ -131,7 +132,7 @@ final class DefaultPass<T> implements Pass<T> {
 
   @Override
   public String oncePerValue(String action, String value, Effect effect) throws Exception {
-    return run(action, new EffectIdentity.Value(Objects.requireNonNull(value, "value")), effect);
+    return run(action, new EffectIdentity.Value(Names.text("value", value)), effect);
   }
 
   private String run(String action, EffectIdentity identity, Effect effect) throws Exception {
