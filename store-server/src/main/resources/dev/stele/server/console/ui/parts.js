@@ -36,7 +36,10 @@ const isolated = (value) => html`<bdi class=${value.length > SHORT_CHARS ? "long
  * @param {string} name
  */
 export const path = (name) =>
-  html`<span class="mono">${name.split("/").map((part, i) => [i > 0 && html`/<wbr />`, isolated(visibleName(part))])}</span>`;
+  html`<span class="mono">${name.split("/").map((part, i) => [i > 0 && html`/<wbr />`, segment(part)])}</span>`;
+
+/** @param {string} part */
+const segment = (part) => isolated(visibleName(part));
 
 /** @param {string} key */
 export const keyLink = (key, name = shown(key)) => html`<a href=${link("facts", { key })}>${path(name)}</a>`;

@@ -260,8 +260,7 @@ final class RevertTest {
         .extracting(change -> change.get("type").asText())
         .containsExactly("updated", "created", "deleted");
     assertThat(changes).allMatch(change -> change.get("time").asText().compareTo(then) > 0);
-    assertThat(ok("diff app/small/ --since " + then))
-        .contains("  - {\"base64\":\"b2xk\"}", "3 keys differ");
+    assertThat(ok("diff app/small/ --since " + then)).contains("  - \"old\"", "3 keys differ");
 
     String revert = "revert app/small/ --to " + then;
     assertThat(ok(revert + " --dry-run"))
