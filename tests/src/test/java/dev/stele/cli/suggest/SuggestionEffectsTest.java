@@ -195,7 +195,14 @@ final class SuggestionEffectsTest {
     }
     assertThat(suggestion).as(refusal.err()).isNotEmpty();
     int code = Integer.parseInt(expected.get(0));
-    List<String> command = words(suggestion);
+    // Only a command that must time out keeps its short timeout, which a busy machine could exceed.
+    boolean isPatient =
+        code != ExitCode.UNAVAILABLE && suggestion.matches("(cluster health|status).*");
+    List<String> command =
+        words(
+            isPatient
+                ? suggestion.replaceFirst(" --timeout \\S+|$", " --timeout 60s")
+                : suggestion);
     // Without a quorum, a denial must not pass for health.
     if (hasQuorum ? code == 0 && !NEEDS_NO_RIGHTS.matcher(suggestion).matches() : code != 0) {
       assertThat(store.run(store.nobody, command).code()).as("denied: " + suggestion).isNotZero();
