@@ -44,11 +44,14 @@ final class ControllersPageTest {
       assertThatThrownBy(() -> Calls.await(store.facts().put(web, DEPLOYMENT.replace("s", ""))))
           .hasMessageContaining("replicas");
       Calls.await(store.facts().put(web, DEPLOYMENT));
-      await().until(() -> list(store, "status").toString().contains("\"instances\":3"));
+      await().until(() -> list(store, "deployment-status").toString().contains("\"instances\":3"));
       Calls.await(store.facts().delete(Keys.json("instance/prod/web/1")));
       await().until(() -> list(store, "instance").size() == 3);
       Calls.await(store.facts().delete(web));
-      await().until(() -> list(store, "instance").isEmpty() && list(store, "status").isEmpty());
+      await()
+          .until(
+              () ->
+                  list(store, "instance").isEmpty() && list(store, "deployment-status").isEmpty());
     }
   }
 
@@ -62,7 +65,7 @@ final class ControllersPageTest {
             .toList();
     try (TenantCluster cluster = new TenantCluster();
         StoreClient store = cluster.connect("acme-deployer")) {
-      for (String kind : List.of("deployment", "instance", "status")) {
+      for (String kind : List.of("deployment", "instance", "deployment-status")) {
         cluster.run("kind set " + kind + " --type json");
       }
       for (String lines : blocks) {
@@ -73,7 +76,7 @@ final class ControllersPageTest {
       for (String key :
           List.of(
               "instance/acme/prod/web/2",
-              "status/acme/prod/web",
+              "deployment-status/acme/prod/web",
               "lease/controllers/acme/sites/shards/31",
               "control/effects/acme/machines/acme/rented/a/rent")) {
         await(key)
@@ -93,19 +96,19 @@ final class ControllersPageTest {
   private static void onlyTheUsersOfAKindGetItsPolicy(TenantCluster cluster) throws Exception {
     Map<String, Boolean> rules =
         Map.of(
-            "read status/a", true,
-            "write status/a/", true,
+            "read running/a", true,
+            "write running/a/", true,
             "read tenant:acme", true,
             "read tenant:missing", false,
-            "read status-b/", false,
-            "read status0/", false,
+            "read running-b/", false,
+            "read running0/", false,
             "read cluster", false);
     cluster.permit("grant/bob", "name *\nrole bob");
     try (StoreClient bob = cluster.connect("bob")) {
       rules.forEach(
           (rule, allowed) -> {
             cluster.permit("role/bob", rule);
-            assertThat(bob.facts().get(Keys.kind("status")).handle((it, e) -> it != null).join())
+            assertThat(bob.facts().get(Keys.kind("running")).handle((it, e) -> it != null).join())
                 .as(rule)
                 .isEqualTo(allowed);
             assertThatThrownBy(() -> bob.facts().get(Keys.kind("control")).join())

@@ -33,7 +33,8 @@ import java.util.Optional;
  * <p><b>Queue order.</b> A change requeues its key immediately, even if the next change undoes it.
  * Only the writes that the key's reconciler starts on its own thread can wait: for the backoff
  * after a failure, and with a backoff of their own once the key has woken itself 10 times in a row.
- * Changed keys have priority, but every eighth key comes from the initial sync or the timers.
+ * A key whose writes another writer keeps undoing is reconciled once a second. Changed keys have
+ * priority, but every eighth key comes from the initial sync or the timers.
  *
  * <p><b>Stale cache.</b> No reconciliation starts while the cache does not follow the store, or is
  * more than 45 s old. If that lasts for the TTL (at most 45 s), the leader steps down. If changes
@@ -107,7 +108,7 @@ public interface Controller extends AutoCloseable {
    * @param bulk the number of keys queued for other reasons; see {@link WorkQueue.Lane#BULK}
    * @param running the number of running reconciliations
    * @param failing keys with at least {@link #FAILING} consecutive failures, that failed on an
-   *     unreadable fact, or that keep waking themselves; at most {@link #MAX_LISTED}
+   *     unreadable fact, or that are slowed because they loop; at most {@link #MAX_LISTED}
    * @param stuck keys that wait for a change, because the reconciler returned stuck or their fact
    *     cannot be decoded; at most {@link #MAX_LISTED}
    * @param ready whether the cache is loaded and up to date, and the controller leads or can take

@@ -90,7 +90,8 @@ public interface Pass<T> {
 
   /**
    * Runs an external effect once in the life of {@link #fact}, which must exist. Only deleting the
-   * fact and creating it again repeats the effect.
+   * fact and creating it again repeats the effect. If the reconciler has not seen that delete, this
+   * method ends the reconciliation, and one with an empty {@link #fact} comes first.
    *
    * <p>The effect is recorded first, so that after a crash the next reconciliation determines its
    * outcome with {@link Effect#look} and completes it. If the outcome is unknown, the key waits for

@@ -48,6 +48,7 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
   private final Map<String, Long> highestTokens = new HashMap<>();
   private final Set<String> effectIds = new HashSet<>();
   private final Set<String> identities = new HashSet<>();
+  private final Set<String> rented = new HashSet<>();
   private final Map<String, String> deployed = new HashMap<>();
   private final Map<String, Integer> passes = new HashMap<>();
   private int counter;
@@ -83,6 +84,13 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
       }
       misbehave();
       long token = pass.token();
+      if (!OWNERS.contains(name)) {
+        violations.add("the reconciler was called for " + name + ", which is not its key");
+      }
+      if (pass.fact().isEmpty()) {
+        fence(name, token);
+        rented.remove(name);
+      }
       return habits.reconcile(pass, life, (action, spec) -> new Cloud(name, token, action, spec));
     }
 
@@ -109,19 +117,16 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
         this.spec = spec;
       }
 
-      private void fence() {
-        if (highestTokens.merge(name, token, Math::max) > token) {
-          throw new IllegalStateException("an old token");
-        }
-      }
-
       @Override
       public void run(String id) throws InterruptedException {
         misbehave();
-        fence();
+        fence(name, token);
         boolean isNew = effectIds.add(id);
         if (isNew ? !identities.add(identity(action, name, spec)) : !habits.repeatable()) {
           violations.add("the effect ran twice: " + identity(action, name, spec));
+        }
+        if (isNew && action.equals("rent") && !rented.add(name)) {
+          violations.add("the machine of a deleted " + name + " was never released");
         }
         if (isNew && action.equals("deploy")) {
           deployed.put(name + " " + spec.life(), spec.image());
@@ -131,9 +136,15 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
 
       @Override
       public Seen look(String id) {
-        fence();
+        fence(name, token);
         return effectIds.contains(id) ? Seen.DONE : Seen.NOT_DONE;
       }
+    }
+  }
+
+  private void fence(String name, long token) {
+    if (highestTokens.merge(name, token, Math::max) > token) {
+      throw new IllegalStateException("an old token");
     }
   }
 
@@ -157,7 +168,8 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
     store.faultPercent = 0;
     store.faults.heal();
     startProcesses();
-    awaitConvergence("after the faults");
+    // A key may be in its longest backoff.
+    awaitConvergence("after the faults", 330);
     checkRepairs();
     checkBounds();
     return violations.stream().limit(3).toList();
@@ -245,20 +257,21 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
   private void checkRepairs() {
     if (habits.children()) {
       apply("web", 2, "v1");
-      awaitConvergence("after a change");
+      awaitConvergence("after a change", 10);
       advanceSeconds(2);
       store.write("instance/web/1", (String) null);
       store.write("instance/web/9", "stray");
-      awaitConvergence("after its children were changed");
+      awaitConvergence("after its children were changed", 10);
     }
   }
 
-  private void awaitConvergence(String when) {
-    for (int i = 0; i < 45 && !differences().isEmpty(); i++) {
+  private void awaitConvergence(String when, int seconds) {
+    for (int i = 0; i < seconds && violations.isEmpty() && !differences().isEmpty(); i++) {
       advanceSeconds(1);
     }
     if (!differences().isEmpty()) {
-      violations.add("no convergence " + when + ": " + differences());
+      List<?> statuses = processes.stream().map(it -> it.controller.status()).toList();
+      violations.add("no convergence " + when + ": " + differences() + ", " + statuses);
     }
   }
 

@@ -26,7 +26,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -114,6 +116,116 @@ final class OrdinaryControllerTest {
     write("app/web", null);
     assertThat(jobs.status().stuck()).isEmpty();
     assertThat(store.now().get("instance/web/0").getBody().toStringUtf8()).isEqualTo("job");
+  }
+
+  @Test
+  void theChildrenOfOthersCauseNoCleanup() {
+    parts
+        .controller("jobs")
+        .of(JOB, "")
+        .children(INSTANCE)
+        .start(OrdinaryControllerTest::oneInstance);
+    write("job/before", "1");
+    apps()
+        .children(INSTANCE)
+        .children(STATUS)
+        .start(
+            pass -> {
+              seen.add(pass.key().name());
+              return Next.done();
+            });
+    write("job/after", "1");
+    write("job/before", null);
+    assertThat(seen).isEmpty();
+  }
+
+  @Test
+  void aRenamedControllerRemovesTheOrphansOfItsPredecessor() {
+    Controller old = apps().children(INSTANCE).start(OrdinaryControllerTest::oneInstance);
+    write("app/web", "1");
+    var unused = SimulatedParts.stop(old);
+    write("app/web", null);
+    assertThat(keys("instance/")).hasSize(1);
+    parts
+        .controller("new")
+        .of(APP, "")
+        .children(INSTANCE)
+        .start(OrdinaryControllerTest::oneInstance);
+    advanceSeconds(2);
+    assertThat(keys("instance/")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void controllersThatUndoEachOthersWritesAreSlowedAndListed(boolean deletes) {
+    Controller owner = apps().children(INSTANCE).start(OrdinaryControllerTest::oneInstance);
+    Controller agent =
+        parts
+            .controller("agent")
+            .of(INSTANCE, "")
+            .start(
+                pass -> {
+                  if (deletes) {
+                    pass.delete(pass.key());
+                  } else {
+                    pass.put(pass.key(), "running");
+                  }
+                  return Next.done();
+                });
+    write("app/web", "1");
+    long revision = store.revision();
+    advanceSeconds(20);
+    assertThat(store.revision() - revision).as("two writes a second").isBetween(20L, 50L);
+    assertThat(owner.status().failing())
+        .singleElement()
+        .matches(key -> key.reason().contains("another writer's changes of instance/web/0"));
+    var unused = SimulatedParts.stop(agent);
+    advanceSeconds(15);
+    assertThat(owner.status().failing()).isEmpty();
+    assertThat(store.now().get("instance/web/0").getBody().toStringUtf8()).isEqualTo("app");
+  }
+
+  @Test
+  void aRollingUpdateOfOneChildPerReconciliationIsNotDelayed() {
+    apps()
+        .children(INSTANCE)
+        .start(
+            pass -> {
+              String image = pass.fact().orElseThrow().body();
+              Map<String, String> children = new TreeMap<>(pass.children(INSTANCE));
+              IntStream.range(0, 40).forEach(i -> children.putIfAbsent("" + i, image));
+              children.entrySet().stream()
+                  .filter(child -> !child.getValue().equals(image))
+                  .findFirst()
+                  .ifPresent(child -> child.setValue(image));
+              pass.setChildren(INSTANCE, children);
+              return Next.done();
+            });
+    write("app/web", "v1");
+    write("app/web", "v2");
+    advanceSeconds(2);
+    assertThat(keys("instance/"))
+        .hasSize(40)
+        .allMatch(key -> store.now().get(key).getBody().toStringUtf8().equals("v2"));
+  }
+
+  @Test
+  void aFactThatIsRecreatedAtOnceIsCleanedUpBeforeItsEffectRepeats() {
+    apps()
+        .effects()
+        .start(
+            pass -> {
+              if (pass.fact().isEmpty()) {
+                seen.add("release");
+              } else {
+                pass.oncePerFact("rent", id -> seen.add("rent"));
+              }
+              return Next.done();
+            });
+    write("app/web", "1");
+    store.write("app/web", (String) null);
+    write("app/web", "1");
+    assertThat(seen).containsExactly("rent", "release", "rent");
   }
 
   @Test
@@ -251,7 +363,7 @@ final class OrdinaryControllerTest {
       advance(TimeUnit.MILLISECONDS.toNanos(600));
       assertThat(seen).hasSize(11);
     }
-    write("app/web", "22");
+    write("app/web", "23");
     assertThat(controller.status().failing())
         .singleElement()
         .matches(key -> key.reason().contains("keeps waking itself by writing app/web"));

@@ -120,7 +120,7 @@ final class ControllerTerm<T> {
     this.mandate = mandate;
     this.queue = context.queues().get();
     this.states = new KeyStates(context.spec().name(), context.time());
-    this.selfWakes = new SelfWakes(context.owner(), context.time());
+    this.selfWakes = new SelfWakes(context.owner(), context.spec().kind().name(), context.time());
     this.steps = new BackgroundSteps(context.owner(), context.time());
     this.origin = context.time().nanoTime();
   }
@@ -184,7 +184,7 @@ final class ControllerTerm<T> {
     InformerView view = context.informer().view();
     List<FactKey<byte[]>> keys = new ArrayList<>();
     for (Fact<byte[]> fact : Informers.readOnly(view)) {
-      if (context.spec().sources().ownerOf(fact.key()).filter(this::owns).isPresent()) {
+      if (context.spec().sources().ownerIn(view, fact.key()).filter(this::owns).isPresent()) {
         keys.add(fact.key());
       }
     }
@@ -342,7 +342,7 @@ final class ControllerTerm<T> {
     } else {
       synchronized (this) {
         traces.remove(run.name, run.traceparent);
-        selfWakes.started(run.name, view.revision(), run.writes);
+        selfWakes.started(run.name, view.revision(), run.writes, now());
       }
       Throwable noThread = run.task.start(threads, () -> onThread(run, view));
       if (noThread != null) {
@@ -463,11 +463,7 @@ final class ControllerTerm<T> {
 
   private Next reconcile(DefaultPass<T> pass) throws Exception {
     try {
-      Next next =
-          Objects.requireNonNull(
-              context.reconciler().reconcile(pass), "the reconciler returned null");
-      pass.cleanUp();
-      return next;
+      return pass.run(context.reconciler());
     } catch (ParkedException parked) {
       return Next.stuck(String.valueOf(parked.getMessage()));
     }
@@ -714,7 +710,7 @@ final class ControllerTerm<T> {
   }
 
   synchronized List<Trouble> failing() {
-    return Stream.concat(states.failing().stream(), selfWakes.looping().stream()).toList();
+    return Stream.concat(states.failing().stream(), selfWakes.looping(now()).stream()).toList();
   }
 
   synchronized List<Trouble> stuck() {

@@ -5,24 +5,30 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.controller.Effect;
+import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
+import dev.stele.client.controller.Reconciler;
+import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.controller.ControllerContext.Spec;
+import dev.stele.client.internal.controller.PassEffects.RecreatedException;
 import dev.stele.client.kind.FactKind;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** One reconciliation, as the reconciler sees it. */
 final class DefaultPass<T> implements Pass<T> {
   private final Spec<T> spec;
   private final FactKey<T> key;
-  private final Optional<Fact<T>> fact;
   private final InformerView view;
   private final Mandate mandate;
   private final int attempt;
   private final PassWrites writes;
+  private Optional<Fact<T>> fact;
+  private @Nullable RecreatedException recreated;
   private boolean usedFacts;
   private volatile boolean over;
 
@@ -143,19 +149,45 @@ final class DefaultPass<T> implements Pass<T> {
             () ->
                 new IllegalStateException(
                     "cannot run an effect for " + key + ": the fact does not exist"));
-    return new PassEffects(log, view, writes).run(wanted, action, identity, effect);
+    try {
+      return new PassEffects(log, view, writes).run(wanted, action, identity, effect);
+    } catch (RecreatedException e) {
+      recreated = e;
+      throw e;
+    }
   }
 
-  /** After the reconciler has handled a deleted fact, deletes its children and effect records. */
-  void cleanUp() throws InterruptedException {
-    if (fact.isPresent()) {
-      return;
+  /** Calls the reconciler. For a deleted fact, then deletes its children and effect records. */
+  Next run(Reconciler<T> reconciler) throws Exception {
+    try {
+      Next next =
+          Objects.requireNonNull(reconciler.reconcile(this), "the reconciler returned null");
+      if (fact.isEmpty()) {
+        for (FactKind<?> kind : spec.sources().childKinds()) {
+          childrenOf(kind).removeOrphans();
+        }
+        forgetEffects();
+      }
+      if (recreated == null) {
+        return next;
+      }
+    } catch (Exception e) {
+      // The reconciler may have wrapped the exception, or caught it.
+      if (recreated == null) {
+        throw e;
+      }
     }
-    for (FactKind<?> kind : spec.sources().childKinds()) {
-      childrenOf(kind).removeOrphans();
-    }
+    // The new fact keeps the children.
+    fact = Optional.empty();
+    Next unused = reconciler.reconcile(this);
+    forgetEffects();
+    throw new CompareFailedException(
+        String.valueOf(recreated.getMessage()), null, writes.written());
+  }
+
+  private void forgetEffects() throws InterruptedException {
     if (spec.effects().isPresent()) {
-      new PassEffects(spec.effects().get(), view, writes).forget(key.name());
+      new PassEffects(spec.effects().get(), view, writes).forget(key.name(), recreated != null);
     }
   }
 

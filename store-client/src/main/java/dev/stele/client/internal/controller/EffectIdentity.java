@@ -14,12 +14,28 @@ import java.util.UUID;
  */
 interface EffectIdentity {
   /** Once for each revision of the fact. */
-  EffectIdentity REVISION = (entry, fact) -> entry.revision() == fact.modRevision();
+  EffectIdentity REVISION =
+      new EffectIdentity() {
+        @Override
+        public boolean matches(Entry entry, Fact<?> fact) {
+          return entry.revision() == fact.modRevision();
+        }
+
+        @Override
+        public boolean needsCleanup() {
+          return false;
+        }
+      };
 
   /** Once between the creation and the deletion of the fact. */
   EffectIdentity FACT = (entry, fact) -> entry.revision() >= fact.createRevision();
 
   boolean matches(Entry entry, Fact<?> fact);
+
+  /** Whether the effect waits for the cleanup of a deleted fact of the same name. */
+  default boolean needsCleanup() {
+    return true;
+  }
 
   /** The id of an effect that follows {@code last}. Every process computes the same one. */
   default String newId(InformerView view, Fact<?> fact, String action, Optional<Entry> last) {

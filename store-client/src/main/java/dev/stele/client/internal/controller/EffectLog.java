@@ -7,10 +7,8 @@ import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.Effect.Seen;
-import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.call.ClientFuture;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -105,13 +103,6 @@ final class EffectLog {
           "action must be 1 to 100 letters, digits, '-', '_' and '.', but is '" + action + "'");
     }
     return FactKey.of(ControlKind.KIND, prefix + name + "/" + action);
-  }
-
-  /** All records of a key. */
-  List<Fact<String>> of(String name, InformerView view) {
-    return view.list(ControlKind.KIND, prefix + name + "/").stream()
-        .filter(record -> nameOf(record).equals(name))
-        .toList();
   }
 
   /** Records an operator's decision on an effect with unknown outcome. */

@@ -6,6 +6,7 @@ import dev.stele.client.FactKey;
 import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.WorkQueue.Lane;
 import dev.stele.client.informer.Change;
+import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.controller.KeySources.Names;
 import dev.stele.client.internal.controller.WakeFunctions.Receiver;
@@ -153,12 +154,13 @@ final class KeyFeed {
         names -> queue(opened, names.stream().filter(added::add).toList());
     Receiver mapped = (names, trigger) -> once.accept(names);
     List<Change> some = new ArrayList<>();
-    for (Iterator<Fact<byte[]>> facts = Informers.readOnly(context.informer().view()).iterator();
-        facts.hasNext(); ) {
+    InformerView view = context.informer().view();
+    for (Iterator<Fact<byte[]>> facts = Informers.readOnly(view).iterator(); facts.hasNext(); ) {
       Fact<byte[]> fact = facts.next();
       some.add(new Change(fact.key(), Optional.empty(), Optional.of(fact)));
       if (some.size() == FIRST_KEYS || !facts.hasNext()) {
-        once.accept(some.stream().flatMap(it -> sources().ownerOf(it.key()).stream()).toList());
+        once.accept(
+            some.stream().flatMap(it -> sources().ownerIn(view, it.key()).stream()).toList());
         now.wakes().scan(some, mapped);
         some.clear();
       }
@@ -202,11 +204,12 @@ final class KeyFeed {
     if (now == null) {
       return;
     }
+    InformerView view = context.informer().view();
     List<Map.Entry<String, Trigger>> owned = new ArrayList<>();
     for (Change change : changes) {
       if (sources().filterOf(change.key()).isEmpty()) {
         sources()
-            .ownerOf(change.key())
+            .ownerIn(view, change.key())
             .ifPresent(name -> owned.add(Map.entry(name, Trigger.of(change))));
       }
     }

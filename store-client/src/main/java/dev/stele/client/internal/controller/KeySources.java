@@ -3,8 +3,10 @@ package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.Keys;
 import dev.stele.client.Selector;
 import dev.stele.client.informer.InformerBuilder;
+import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.codec.UnreadableException;
 import dev.stele.client.kind.FactKind;
@@ -167,6 +169,24 @@ final class KeySources {
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * The same, except for the children and owner records of others: the reconciler would take their
+   * owners for deleted keys of its own, and clean up after them.
+   */
+  Optional<String> ownerIn(InformerView view, FactKey<?> fact) {
+    boolean isChild =
+        childKinds.stream().anyMatch(child -> child.name().equals(fact.kind().name()))
+            || (!childKinds.isEmpty() && Children.isRecord(fact));
+    return ownerOf(fact).filter(name -> !isChild || isOwner(view, FactKey.of(kind, name)));
+  }
+
+  private boolean isOwner(InformerView view, FactKey<?> key) {
+    return view.get(Keys.raw(key.text())).isPresent()
+        || childKinds.stream()
+            .map(child -> view.get(Children.record(key, child)))
+            .anyMatch(record -> Children.namesOwner(record.map(Fact::body), key));
   }
 
   /** Whether {@code owns} selects a fact, although no change of it would wake the key. */

@@ -9,6 +9,7 @@ import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.controller.EffectLog.Entry;
 import dev.stele.client.internal.controller.EffectLog.State;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Optional;
 
 /** The effects of one reconciliation: each is recorded, run, and then recorded as done. */
@@ -16,6 +17,15 @@ final class PassEffects {
   private final EffectLog log;
   private final InformerView view;
   private final PassWrites writes;
+
+  /** The records are those of a deleted fact of the same name, which has had no cleanup. */
+  static final class RecreatedException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    RecreatedException(FactKey<?> key) {
+      super(key + " was deleted and created again, so the deleted fact is reconciled first");
+    }
+  }
 
   PassEffects(EffectLog log, InformerView view, PassWrites writes) {
     this.log = log;
@@ -27,6 +37,10 @@ final class PassEffects {
   String run(Fact<?> fact, String action, EffectIdentity identity, Effect effect) throws Exception {
     FactKey<String> record = log.key(fact.key().name(), action);
     Optional<Entry> last = lastAttempt(record, action, effect);
+    if (last.isPresent() && identity.needsCleanup() && areAllOlderThan(fact)) {
+      writes.put(record, last.get().body());
+      throw new RecreatedException(fact.key());
+    }
     Optional<Entry> same = last.filter(entry -> identity.matches(entry, fact));
     if (same.isPresent() && same.get().state() == State.DONE) {
       return same.get().id();
@@ -43,11 +57,29 @@ final class PassEffects {
     return id;
   }
 
+  private Optional<Entry> entry(FactKey<String> record) {
+    return writes.get(record).map(it -> Entry.parse(new String(it.body(), StandardCharsets.UTF_8)));
+  }
+
+  /** Otherwise a cleanup would also release what belongs to this fact. */
+  private boolean areAllOlderThan(Fact<?> fact) {
+    return records(fact.key().name()).stream()
+        .flatMap(record -> entry(record).stream())
+        .noneMatch(entry -> EffectIdentity.FACT.matches(entry, fact));
+  }
+
+  private List<FactKey<String>> records(String name) {
+    String prefix = log.prefix() + name + "/";
+    return writes.list(ControlKind.KIND.name(), prefix).keySet().stream()
+        .filter(action -> !action.contains("/"))
+        .map(action -> FactKey.of(ControlKind.KIND, prefix + action))
+        .toList();
+  }
+
   /** The record of the last attempt, for any identity. */
   private Optional<Entry> lastAttempt(FactKey<String> record, String action, Effect effect)
       throws Exception {
-    Optional<Entry> stored =
-        writes.get(record).map(it -> Entry.parse(new String(it.body(), StandardCharsets.UTF_8)));
+    Optional<Entry> stored = entry(record);
     if (stored.isEmpty() || stored.get().state() != State.OPEN) {
       return stored;
     }
@@ -64,15 +96,19 @@ final class PassEffects {
     return Optional.of(known);
   }
 
-  /** Deletes the records of a deleted fact. An OPEN record parks the key instead. */
-  void forget(String name) throws InterruptedException {
-    for (Fact<String> record : log.of(name, view)) {
-      Entry entry = Entry.parse(record.body());
-      if (entry.state() == State.OPEN && !log.isFinished(entry)) {
-        String text = record.key().name();
-        throw unknown(text.substring(text.lastIndexOf('/') + 1), entry);
+  /**
+   * Deletes the records of a deleted fact, except those of unknown outcome.
+   *
+   * @param recreated whether a new fact will determine those outcomes; otherwise the key is parked
+   */
+  void forget(String name, boolean recreated) throws InterruptedException {
+    for (FactKey<String> record : records(name)) {
+      Entry entry = entry(record).orElseThrow();
+      if (entry.state() != State.OPEN || log.isFinished(entry)) {
+        writes.delete(record);
+      } else if (!recreated) {
+        throw unknown(record.name().substring(record.name().lastIndexOf('/') + 1), entry);
       }
-      writes.delete(record.key());
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.controller.Controller.ControllerStatus;
 import dev.stele.client.controller.Controller.Trouble;
 import dev.stele.client.controller.Next;
@@ -17,8 +18,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a change reconciles a key. Another writer's change does so at once. The key's own
- * write never shortens a backoff, and is delayed once the key keeps waking itself. No change is
+ * Decides when a change reconciles a key, so that no loop runs at full speed or unnoticed. The
+ * key's own write never shortens a backoff, and is delayed once the key keeps waking itself.
+ * Another writer's change is delayed only if it is one of many {@link Overwrites}. No change is
  * dropped. Times are those of the term. Not thread-safe.
  */
 final class SelfWakes {
@@ -34,10 +36,12 @@ final class SelfWakes {
   private static final Log LOG = Log.of(SelfWakes.class);
 
   private final String owner;
+  private final String kind;
   private final Scheduler time;
   private final Map<String, KeyState> keys = new HashMap<>();
 
   private static final class KeyState {
+    private final Overwrites overwrites = new Overwrites();
     private @Nullable OwnWrites writes;
 
     /** The watch can lag behind the cache, and deliver these during the next reconciliation. */
@@ -58,7 +62,15 @@ final class SelfWakes {
     /** Consecutive reconciliations that only the key's own writes have triggered. */
     private int inRow;
 
+    /** The revision that the first of them saw. */
+    private long firstSeen;
+
+    /** Whether an own write has changed a fact that is older, as a rolling update does. */
+    private boolean progress;
+
     private String lastFact = "";
+    private long wroteNanos;
+    private long startedNanos;
     private boolean logged;
     private long endedNanos;
     private long dueNanos;
@@ -82,12 +94,37 @@ final class SelfWakes {
           && trigger.earlier().stream().allMatch(it -> it.modRevision() <= seen || wrote(it));
     }
 
-    private boolean isLooping() {
-      return inRow > FREE;
+    /** Whether another writer's change has replaced what the key has just written. */
+    private boolean isUndoneBy(Trigger trigger, long now) {
+      boolean created = trigger.latest().before().isEmpty();
+      return (running || now - wroteNanos < Overwrites.PROMPT_NANOS)
+          && (created
+              ? deleted(trigger.latest().key().text())
+              : trigger.earlier().stream().anyMatch(this::wrote));
+    }
+
+    private long throttled(long due, long now) {
+      return overwrites.isLoop(now) ? Math.max(due, startedNanos + Overwrites.DELAY_NANOS) : due;
+    }
+
+    private Optional<Trouble> trouble(String name, long now) {
+      if (inRow <= FREE) {
+        return overwrites.trouble(name, now);
+      }
+      return Optional.of(
+          new Trouble(
+              name,
+              inRow,
+              "keeps waking itself by writing "
+                  + lastFact
+                  + ", and is slowed: write it only when something has changed, or ignore such"
+                  + " changes with ControllerBuilder.filter. To take many steps, return Next.after"));
     }
   }
 
-  SelfWakes(String owner, Scheduler time) {
+  /** {@code kind} is the controller's own, whose changes by other writers are never delayed. */
+  SelfWakes(String owner, String kind, Scheduler time) {
+    this.kind = kind;
     this.owner = owner;
     this.time = time;
   }
@@ -100,22 +137,37 @@ final class SelfWakes {
     }
     if (!key.isOwn(trigger)) {
       key.otherChange = true;
-      return OptionalLong.of(now);
+      FactKey<?> fact = trigger.latest().key();
+      if (fact.kind().name().equals(kind) || !key.isUndoneBy(trigger, now)) {
+        return OptionalLong.of(now);
+      }
+      key.overwrites.add(fact.text(), now);
+      return OptionalLong.of(key.throttled(now, now));
     }
     key.ownChange = true;
+    key.progress |= trigger.earlier().stream().anyMatch(it -> it.modRevision() <= key.firstSeen);
     key.lastFact = trigger.latest().key().text();
     return key.running ? OptionalLong.empty() : OptionalLong.of(Math.max(now, key.dueNanos));
   }
 
   /** A reconciliation that sees {@code revision} starts. */
-  void started(String name, long revision, OwnWrites writes) {
+  void started(String name, long revision, OwnWrites writes, long now) {
     KeyState key = keys.computeIfAbsent(name, first -> new KeyState());
-    key.inRow = key.ownChange && !key.otherChange && !key.failed ? key.inRow + 1 : 0;
+    if (!key.ownChange || key.otherChange || key.failed) {
+      key.inRow = 0;
+      key.firstSeen = revision;
+    } else if (!key.progress) {
+      key.inRow++;
+    }
     key.ownChange = false;
     key.otherChange = false;
+    key.progress = false;
     key.running = true;
     key.seen = revision;
-    key.earlierWrites = key.writes;
+    key.startedNanos = now;
+    if (!isEmpty(key.writes) || now - key.wroteNanos >= Overwrites.PROMPT_NANOS) {
+      key.earlierWrites = key.writes;
+    }
     key.writes = writes;
   }
 
@@ -137,10 +189,15 @@ final class SelfWakes {
     if (next == null || isEmpty(key.writes)) {
       key.inRow = 0;
     }
-    key.dueNanos = now + (next == null ? retryNanos : delayNanos(key.inRow, next));
-    if (key.isLooping() && !key.logged) {
+    key.wroteNanos = isEmpty(key.writes) ? key.wroteNanos : now;
+    key.dueNanos =
+        key.throttled(now + (next == null ? retryNanos : delayNanos(key.inRow, next)), now);
+    Optional<Trouble> trouble = key.logged ? Optional.empty() : key.trouble(name, now);
+    if (trouble.isPresent()) {
       key.logged = true;
-      LOG.atWarn().addKeyValue("key", name).log(owner + ": the key " + name + " " + reason(key));
+      LOG.atWarn()
+          .addKeyValue("key", name)
+          .log(owner + ": the key " + name + " " + trouble.get().reason());
     }
     if (isEmpty(key.writes) && isEmpty(key.earlierWrites)) {
       keys.remove(name);
@@ -160,13 +217,6 @@ final class SelfWakes {
     return Math.min(longest, KeyQueue.pauseNanos(inRow - FREE + 1, time.random()));
   }
 
-  private static String reason(KeyState key) {
-    return "keeps waking itself by writing "
-        + key.lastFact
-        + ", and is slowed: write it only when something has changed, or ignore such changes"
-        + " with ControllerBuilder.filter";
-  }
-
   /** Forgets the keys whose writes have all been delivered and reconciled. */
   void expire(long now) {
     keys.values()
@@ -177,12 +227,11 @@ final class SelfWakes {
                     && now - key.endedNanos > KEEP_NANOS);
   }
 
-  /** The keys that keep waking themselves. */
-  List<Trouble> looping() {
+  /** The keys that are slowed. */
+  List<Trouble> looping(long now) {
     return keys.entrySet().stream()
-        .filter(entry -> entry.getValue().isLooping())
+        .flatMap(entry -> entry.getValue().trouble(entry.getKey(), now).stream())
         .limit(ControllerStatus.MAX_LISTED)
-        .map(entry -> new Trouble(entry.getKey(), entry.getValue().inRow, reason(entry.getValue())))
         .toList();
   }
 

@@ -244,7 +244,7 @@ final class WakeFunctions {
       }
     }
     if (!next.ofScan && sources().filterOf(change.key()).isPresent()) {
-      sources().ownerOf(change.key()).ifPresent(names::add);
+      sources().ownerIn(context.informer().view(), change.key()).ifPresent(names::add);
     }
     next.wake.wake(names, trigger);
     if (unmapped) {
