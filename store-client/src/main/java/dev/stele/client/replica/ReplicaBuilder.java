@@ -41,6 +41,10 @@ public interface ReplicaBuilder {
    * Validates each new state before the replica switches to it. While the validator runs, only the
    * newest pending state is kept. An exception counts as a refusal. The function runs on one of the
    * client's threads and may block.
+   *
+   * <p>At startup it gets a file's state only if the store's does not arrive within 3 s, or is
+   * refused. Reads wait for that choice. An {@link Replica#awaitReady} that times out ends the wait
+   * for the store, and then waits up to its timeout again for the validator.
    */
   ReplicaBuilder validator(Function<? super ReplicaView, Verdict> validator);
 

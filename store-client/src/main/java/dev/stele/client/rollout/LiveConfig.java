@@ -25,8 +25,8 @@ import java.util.Optional;
  */
 public interface LiveConfig<T> extends AutoCloseable {
   /**
-   * Waits until settings are loaded. If they are from the cache, it also waits up to 3 s for the
-   * store's, but not beyond {@code atMost}. If the store does not respond, it returns normally.
+   * Waits until settings are loaded. A start from the cache waits up to 3 s for the store's. If
+   * they do not arrive by then, or within {@code atMost}, it applies the cached ones and returns.
    *
    * @throws dev.stele.client.error.UnavailableException if none are loaded within {@code atMost},
    *     or the thread is interrupted (its interrupt status stays set); the message has the cause
@@ -34,7 +34,8 @@ public interface LiveConfig<T> extends AutoCloseable {
   void awaitReady(Duration atMost);
 
   /**
-   * The last accepted settings. All callers share this object, so make its type immutable.
+   * The last accepted settings. All callers share this object, so make its type immutable. During a
+   * start from the cache, this waits like {@link #awaitReady}.
    *
    * @throws dev.stele.client.error.UnavailableException if none are loaded yet
    */

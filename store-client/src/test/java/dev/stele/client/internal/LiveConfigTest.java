@@ -7,8 +7,12 @@ import static dev.stele.client.internal.FakeWatches.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.rollout.LiveConfig;
@@ -19,9 +23,13 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
 /** A program has the last settings that it could use, whatever is delivered. */
 final class LiveConfigTest {
@@ -168,6 +176,97 @@ final class LiveConfigTest {
     }
   }
 
+  /** The cache has port 80 at revision 10, and the store is at revision 12. */
+  private LiveConfig<Integer> restarted() {
+    try (LiveConfig<Integer> config = draft().cache(directory).start()) {
+      a().begins().page(10, true, fact(10, KEY, port("80")));
+      assertThat(config.get()).isEqualTo(80);
+    }
+    applied.clear();
+    cluster.a.header = cluster.a.header.toBuilder().setRevision(12).build();
+    return draft().named("app-1").cache(directory).start();
+  }
+
+  private void replay() {
+    a().begins().events(false, put(11, KEY, port("81"))).events(false, put(12, KEY, port("82")));
+  }
+
+  @Test
+  void aRestartAppliesOnlyTheStoresSettings() {
+    try (LiveConfig<Integer> config = restarted()) {
+      replay();
+      assertThat(applied).containsExactly(82);
+      assertThat(config.get()).isEqualTo(82);
+      assertThat(reports()).containsExactly("12 ");
+    }
+  }
+
+  @Test
+  void aRestartFallsBackToTheCacheIfTheStoresSettingsAreRefused() {
+    try (LiveConfig<Integer> config = restarted()) {
+      broken = 82;
+      replay();
+      assertThat(applied).containsExactly(82, 80);
+      assertThat(config.get()).isEqualTo(80);
+      assertThat(config.refusal().orElseThrow()).contains("port 82 is taken");
+      broken = -1;
+      cluster.time.advance(Duration.ofMinutes(1));
+      assertThat(config.get()).isEqualTo(82);
+    }
+  }
+
+  @Test
+  void aRestartAppliesTheCacheIfTheStoreIsSilent() {
+    try (LiveConfig<Integer> config = restarted()) {
+      cluster.time.advance(Duration.ofMillis(2_999));
+      assertThat(applied).isEmpty();
+      cluster.time.advance(Duration.ofMillis(1));
+      assertThat(applied).containsExactly(80);
+      replay();
+      assertThat(config.get()).isEqualTo(82);
+    }
+  }
+
+  @Test
+  void closingTheClientLogsNoWarning() {
+    StoreClient client = cluster.client("a:1");
+    LiveConfig<Integer> config = client.config(Keys.config("quiet"), LiveConfigTest::parse).start();
+    a().begins().page(10, true, fact(10, Keys.config("quiet"), port("80")));
+    Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.client.internal.replica");
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    logger.addAppender(log);
+    try {
+      client.close();
+    } finally {
+      logger.detachAppender(log);
+    }
+    assertThat(log.list).noneMatch(line -> line.getFormattedMessage().contains("config/quiet"));
+    assertThat(config.status().trouble().orElseThrow()).contains("closed");
+  }
+
+  @Test
+  void closingDuringARestartAppliesNothing() {
+    restarted().close();
+    cluster.time.advance(Duration.ofMinutes(1));
+    assertThat(applied).isEmpty();
+  }
+
+  @Tag("integration")
+  @Test
+  void aReadDuringARestartWaitsForTheSettings() throws Exception {
+    try (LiveConfig<Integer> config = restarted()) {
+      FutureTask<Integer> read = new FutureTask<>(config::get);
+      Thread reader = new Thread(read);
+      reader.start();
+      while (reader.isAlive() && reader.getState() != Thread.State.TIMED_WAITING) {
+        reader.join(1);
+      }
+      cluster.time.advance(Duration.ofSeconds(3));
+      assertThat(read.get(30, TimeUnit.SECONDS)).isEqualTo(80);
+    }
+  }
+
   @Test
   void refusedSettingsAreRetriedDuringAnOutage() throws Exception {
     try (LiveConfig<Integer> config = on80()) {
@@ -196,7 +295,7 @@ final class LiveConfigTest {
       cluster.time.advance(Duration.ofSeconds(90));
       assertThat(config.refusal().orElseThrow()).contains("port 80 is taken");
       broken = -1;
-      cluster.time.advance(Duration.ofSeconds(30));
+      cluster.time.advance(Duration.ofSeconds(33));
       assertThat(config.get()).isEqualTo(80);
 
       cluster.restart("a:1", cluster.a);

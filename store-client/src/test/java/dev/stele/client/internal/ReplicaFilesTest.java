@@ -177,6 +177,7 @@ final class ReplicaFilesTest {
                 view ->
                     names(view).contains("bad") ? Verdict.refuse("bad is bad") : Verdict.accept());
     try (Replica replica = draft.start()) {
+      cluster.time.advance(Duration.ofSeconds(3));
       assertThat(names(replica)).containsExactly("old");
       assertThat(replica.status().passedOver().toString()).contains("bad is bad");
     }

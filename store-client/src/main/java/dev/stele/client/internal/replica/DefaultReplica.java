@@ -73,10 +73,19 @@ final class DefaultReplica implements Replica {
   @Override
   public void awaitReady(Duration atMost) {
     long sinceNanos = time.nanoTime();
-    if (publisher.await(null, atMost).isEmpty()) {
+    if (publisher.await(null, atMost).isEmpty() && !settleForFile(atMost)) {
       throw nothingYet();
     }
     sync.startup.await(ApplicationCode.nanos(atMost) - (time.nanoTime() - sinceNanos));
+  }
+
+  /** The caller cannot wait for the store any longer, so the validator gets the file now. */
+  private boolean settleForFile(Duration atMost) {
+    if (!sync.startup.isWaiting() || Thread.currentThread().isInterrupted()) {
+      return false;
+    }
+    sync.startup.end();
+    return publisher.await(null, atMost).isPresent();
   }
 
   @Override
@@ -86,6 +95,10 @@ final class DefaultReplica implements Replica {
 
   @Override
   public ReplicaView view() {
+    // A loaded file must not fail a read. The validator holds the lock, and cannot wait for itself.
+    if (publisher.served() == null && sync.startup.isWaiting() && !Thread.holdsLock(publisher)) {
+      awaitReady(Duration.ofNanos(Startup.MAX_NANOS));
+    }
     DefaultReplicaView now = publisher.served();
     if (now == null) {
       throw nothingYet();
@@ -137,6 +150,7 @@ final class DefaultReplica implements Replica {
 
   /** No further state can arrive, so this ends the waits for one. */
   void clientClosed() {
+    problems.close();
     watches.close();
     problems.begin(ReplicaProblems.About.STORE, ClientClosed.exception().getMessage());
     finish();
@@ -145,6 +159,7 @@ final class DefaultReplica implements Replica {
   @Override
   public void close() {
     onClose.accept(this);
+    problems.close();
     sync.close();
     watches.close();
     finish();

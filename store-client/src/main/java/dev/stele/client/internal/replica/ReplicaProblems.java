@@ -18,6 +18,7 @@ final class ReplicaProblems {
   final String selected;
   private final Map<About, String> troubles = new EnumMap<>(About.class);
   private final Deque<String> passedOver = new ArrayDeque<>();
+  private boolean closed;
 
   /** What a problem is about. */
   enum About {
@@ -40,12 +41,17 @@ final class ReplicaProblems {
   }
 
   synchronized void begin(About about, String trouble) {
-    if (!trouble.equals(troubles.put(about, trouble))) {
+    if (!trouble.equals(troubles.put(about, trouble)) && (!closed || about == About.COPY)) {
       LOG.atWarn()
           .addKeyValue("about", about)
           .addKeyValue("reason", trouble)
           .log("the replica of " + selected + " cannot " + about.step + ": " + trouble);
     }
+  }
+
+  /** The connection ends on purpose, which is no reason for a warning. */
+  synchronized void close() {
+    closed = true;
   }
 
   synchronized void end(About about) {

@@ -105,7 +105,7 @@ final class ReplicaSync {
     this.steps = steps;
     this.copy = copy;
     this.copyWriter = copyWriter;
-    this.startup = new Startup(context.time());
+    this.startup = new Startup(context.time(), context.publisher());
     this.published = published;
     this.progress = progress;
     this.name = name;
@@ -126,9 +126,13 @@ final class ReplicaSync {
       Objects.requireNonNull(copyWriter).has(own);
       base = own;
     } else {
-      context.problems().passOver("the disk copy: " + refusal.get());
-      retryCopy();
+      refusedCopy(refusal.get());
     }
+  }
+
+  private void refusedCopy(String why) {
+    context.problems().passOver("the disk copy: " + why);
+    retryCopy();
   }
 
   /** During an outage, nothing else would give the validator another chance. */
@@ -154,14 +158,23 @@ final class ReplicaSync {
     if (context.epochs().isOtherCluster(file.clusterId())) {
       return Optional.of("it is of another cluster, " + file.clusterId());
     }
-    if (waits > 0 || context.publisher().served() != null) {
-      return context.publisher().evaluate(file);
+    if (waits == 0) {
+      startup.begin();
     }
-    startup.setFromFile(true);
-    Optional<String> refusal = context.publisher().evaluate(file);
-    startup.setFromFile(refusal.isEmpty());
-    startup.endAfter(Startup.MAX_NANOS);
-    return refusal;
+    return context.publisher().defer(file, why -> steps.post(() -> refusedLate(file, why)))
+        ? Optional.empty()
+        : context.publisher().evaluate(file);
+  }
+
+  /** The validator has refused a file that it saw only after the wait for the store. */
+  private void refusedLate(DefaultReplicaView file, String why) {
+    if (!hasWatchedState) {
+      base = context.publisher().served();
+      pollAgain();
+    }
+    if (file.source() == ReplicaSource.DISK_COPY) {
+      refusedCopy(why);
+    }
   }
 
   /** Takes a published snapshot if the replica has nothing, or only something old. */
@@ -255,7 +268,7 @@ final class ReplicaSync {
     }
     long spreadNanos = FOLLOW_SPREAD_NANOS;
     DefaultReplicaView served = context.publisher().served();
-    if (startup.isWaiting() && served != null && served.source() == ReplicaSource.DISK_COPY) {
+    if (startup.isWaiting() && (served == null || served.source() == ReplicaSource.DISK_COPY)) {
       // The program is waiting, and this costs the store no more than a start without the file.
       spreadNanos = EMPTY_SPREAD_NANOS;
     } else if (base == null) {
@@ -289,6 +302,7 @@ final class ReplicaSync {
   /** The watch has caught up, and has offered that state. */
   void isHealthy() {
     failures.set(0);
+    startup.end();
     context.publisher().afterOffers(this::caughtUp);
   }
 
@@ -297,7 +311,6 @@ final class ReplicaSync {
     if (copyWriter != null && served != null) {
       copyWriter.confirmed(served);
     }
-    startup.end();
   }
 
   /** Called when a watch has ended and delivered all its events. */
@@ -415,7 +428,8 @@ final class ReplicaSync {
       this.context = context;
       this.sync = sync;
       this.named = named;
-      this.acceptsOldState = !context.isPrompt() && context.publisher().served() == null;
+      this.acceptsOldState =
+          !context.isPrompt() && !sync.startup.isWaiting() && context.publisher().served() == null;
       this.seen = base;
       this.facts = base == null ? FactTable.EMPTY : base.facts();
     }

@@ -185,10 +185,9 @@ public final class Replicas implements AutoCloseable {
       RunningCalls running = new RunningCalls("the replica of " + selection, time);
       ViewPublisher publisher =
           new ViewPublisher(
-              view ->
-                  check == null
-                      ? Verdict.accept()
-                      : running.get("validate a new state", () -> check.apply(view)),
+              check == null
+                  ? null
+                  : view -> running.get("validate a new state", () -> check.apply(view)),
               time,
               serialExecutor(watches, problems, About.STORE),
               copyWriter == null ? onSwitch : onSwitch.andThen(copyWriter::changed));

@@ -4,10 +4,12 @@ package dev.stele.client.internal.replica;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * The short time for which a replica that starts from a file waits for the store. A file always
- * loads first, so a short-lived program would otherwise see nothing newer. Thread-safe.
+ * loads first, so a short-lived program would otherwise see nothing newer, and one that a cached
+ * setting crashes would never see the fix. Thread-safe.
  */
 final class Startup {
   /** The longest wait, including the jitter before the watch. */
@@ -17,11 +19,14 @@ final class Startup {
   static final long AFTER_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final Scheduler time;
+  private final ViewPublisher publisher;
+  private final AtomicBoolean ending = new AtomicBoolean();
   private final CountDownLatch over = new CountDownLatch(1);
   private volatile Runnable onEnd = () -> {};
   private volatile boolean fromFile;
 
-  Startup(Scheduler time) {
+  Startup(Scheduler time, ViewPublisher publisher) {
+    this.publisher = publisher;
     this.time = time;
   }
 
@@ -29,9 +34,13 @@ final class Startup {
     onEnd = action;
   }
 
-  /** Call with true before readers can see a file's state. */
-  void setFromFile(boolean value) {
-    fromFile = value;
+  /** Call before readers can see a file's state. */
+  void begin() {
+    if (!fromFile) {
+      publisher.hold();
+      fromFile = true;
+      endAfter(MAX_NANOS);
+    }
   }
 
   boolean isWaiting() {
@@ -44,10 +53,14 @@ final class Startup {
     }
   }
 
+  /** The wait is over once the publisher has chosen a state. */
   void end() {
-    if (over.getCount() > 0) {
-      over.countDown();
-      onEnd.run();
+    if (ending.compareAndSet(false, true)) {
+      publisher.release(
+          () -> {
+            over.countDown();
+            onEnd.run();
+          });
     }
   }
 

@@ -11,9 +11,11 @@ import dev.stele.client.replica.ReplicaStatus.Refused;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.client.replica.Verdict;
 import java.time.Duration;
+import java.util.Deque;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -33,11 +35,13 @@ final class ViewPublisher {
    */
   static final long AGAIN_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  private final Function<? super ReplicaView, Verdict> validator;
+  private final @Nullable Function<? super ReplicaView, Verdict> validator;
   private final Scheduler time;
   private final SerialExecutor serialExecutor;
   private final Consumer<DefaultReplicaView> onSwitch;
   private final AtomicBoolean retrying = new AtomicBoolean();
+  private final Deque<Fallback> fallbacks = new ConcurrentLinkedDeque<>();
+  private volatile boolean holding;
   private volatile @Nullable DefaultReplicaView served;
   private volatile @Nullable Offer newest;
   private volatile CompletableFuture<@Nullable Void> change = new ClientFuture<>();
@@ -47,6 +51,8 @@ final class ViewPublisher {
   /** A new state, and the watch that reports its outcome. */
   private record Offer(DefaultReplicaView view, @Nullable Watch watch) {}
 
+  private record Fallback(DefaultReplicaView file, Consumer<String> onRefusal) {}
+
   private record Refusal(DefaultReplicaView view, String reason, long nanoTime) {}
 
   /**
@@ -55,7 +61,7 @@ final class ViewPublisher {
    * @param onSwitch called with each state that readers see from now on
    */
   ViewPublisher(
-      Function<? super ReplicaView, Verdict> validator,
+      @Nullable Function<? super ReplicaView, Verdict> validator,
       Scheduler time,
       SerialExecutor serialExecutor,
       Consumer<DefaultReplicaView> onSwitch) {
@@ -87,6 +93,49 @@ final class ViewPublisher {
     serialExecutor.postReplaceable(this::evaluateNewest);
   }
 
+  /** Until {@link #release}, offers only replace each other, so history is not replayed. */
+  void hold() {
+    holding = true;
+  }
+
+  /**
+   * Keeps a file from the validator, which may act on it, until {@link #release}.
+   *
+   * @return false if there is no reason to, and the caller must evaluate it
+   */
+  synchronized boolean defer(DefaultReplicaView file, Consumer<String> onRefusal) {
+    return holding && validator != null && fallbacks.offerFirst(new Fallback(file, onRefusal));
+  }
+
+  /** Takes the newest offer, or a deferred file if there is no offer or it is refused. */
+  void release(Runnable then) {
+    if (!holding || closed) {
+      then.run();
+      return;
+    }
+    serialExecutor.post(
+        () -> {
+          chooseFirstState();
+          then.run();
+        });
+  }
+
+  private synchronized void chooseFirstState() {
+    holding = false;
+    if (!closed) {
+      evaluateNewest();
+    }
+    Refusal ofStore = refusal;
+    for (Fallback next = fallbacks.poll(); next != null; next = fallbacks.poll()) {
+      if (served == null && !closed) {
+        evaluate(next.file).ifPresent(next.onRefusal);
+      }
+    }
+    if (ofStore != null) {
+      refusal = ofStore;
+    }
+  }
+
   /** Runs {@code action} once the states offered so far are accepted or refused. */
   void afterOffers(Runnable action) {
     serialExecutor.post(action);
@@ -111,7 +160,7 @@ final class ViewPublisher {
 
   private void evaluateNewest() {
     Offer offer = newest;
-    if (offer == null) {
+    if (offer == null || holding) {
       return;
     }
     boolean taken = evaluate(offer.view).isEmpty();
@@ -157,7 +206,7 @@ final class ViewPublisher {
 
   private Optional<String> ask(DefaultReplicaView candidate) {
     try {
-      return validator.apply(candidate).refusal();
+      return validator == null ? Optional.empty() : validator.apply(candidate).refusal();
     } catch (Throwable e) {
       // Catch everything: otherwise readers would never see a new state again.
       return Verdict.refuse("the validator threw " + e).refusal();

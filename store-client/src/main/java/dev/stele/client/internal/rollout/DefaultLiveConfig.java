@@ -121,6 +121,10 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
 
   @Override
   public T get() {
+    if (taken == null) {
+      // This waits if a start from the cache is about to choose its settings.
+      Outcome<ReplicaView> unused = ApplicationCode.call(replica::view);
+    }
     Taken<T> now = taken;
     if (now == null) {
       String why =
