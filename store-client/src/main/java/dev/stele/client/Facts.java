@@ -165,8 +165,9 @@ public interface Facts {
    * startup.
    *
    * <p>If both the stored and the declared schema come from {@link KindPolicy#of}, the stored one
-   * is widened to accept both types: it requires only the fields that all declared versions
-   * require. A field whose JSON type has changed fails the future with an {@link
+   * gains this type's new fields, as optional ones, and its enum constants. A required field
+   * becomes optional if this type marks it so. If this type lacks it, it stays required, and a
+   * warning is logged. A field whose JSON type has changed fails the future with an {@link
    * IllegalStateException}.
    *
    * <p>Nothing else in an existing policy is changed, so an older process cannot undo an upgrade or

@@ -4,8 +4,11 @@ package dev.stele.client;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.InvalidRequestException;
+import dev.stele.client.error.Reason;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.codec.DerivedSchema;
 import dev.stele.client.internal.codec.DerivedSchema.Widened;
 import dev.stele.client.internal.log.Log;
@@ -24,6 +27,13 @@ final class KindDeclaration {
 
   /** Reads first, so that a program that may not write policies can declare an existing kind. */
   static CompletableFuture<KindPolicy> start(Facts facts, FactKind<?> kind, KindPolicy declared) {
+    try {
+      String unused = Names.prefix(kind.name(), "");
+    } catch (IllegalArgumentException e) {
+      String message = "cannot declare kind/" + kind + ": " + e.getMessage();
+      return ClientFuture.failed(
+          new InvalidRequestException(Reason.INVALID_FIELD, message, "key", null));
+    }
     return facts
         .get(Keys.kind(kind.name()))
         .thenCompose(
@@ -59,6 +69,13 @@ final class KindDeclaration {
             .orElse(null);
     if (widened == null) {
       return ClientFuture.completed(checked(kind.name(), declared, stored));
+    }
+    if (!widened.stricter().isEmpty()) {
+      warnOfSchema(
+          kind.name(),
+          "is stricter than this program's type at "
+              + widened.stricter()
+              + ", so it can reject the program's writes");
     }
     KindPolicy current = checked(kind.name(), declared.withJsonSchema(stored.jsonSchema()), stored);
     KindPolicy wider = current.withJsonSchema(widened.schema());
@@ -132,7 +149,14 @@ final class KindDeclaration {
               + declared.bodyType()
               + "; choose another name");
     }
-    if (!explicit(kind, stored).equals(explicit(kind, declared))) {
+    KindPolicy compared = declared;
+    if (DerivedSchema.isDerived(declared.jsonSchema())
+        && !declared.jsonSchema().equals(stored.jsonSchema())) {
+      String state = stored.jsonSchema().isEmpty() ? "is empty" : "is not derived from a type";
+      warnOfSchema(kind, state + ", and declare does not replace it");
+      compared = declared.withJsonSchema(stored.jsonSchema());
+    }
+    if (!explicit(kind, stored).equals(explicit(kind, compared))) {
       LOG.atWarn()
           .log(
               "the kind "
@@ -140,10 +164,15 @@ final class KindDeclaration {
                   + " keeps its policy, which differs from the one that this program declares;"
                   + " change it with `stele kind set "
                   + kind
-                  + "`, or put the declared policy at kind/"
-                  + kind);
+                  + "`");
     }
     return explicit(kind, stored);
+  }
+
+  private static void warnOfSchema(String kind, String problem) {
+    String step = DerivedSchema.howToReplace(kind);
+    LOG.atWarn()
+        .log("the schema of the kind " + kind + " " + problem + "; to change that, " + step);
   }
 
   /** The server fills in this default. */

@@ -37,9 +37,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * The server enforces the schema of a Java type, and accepts every version that has declared it.
- */
+/** The server enforces the schema of a Java type, and accepts the later versions of the type. */
 @Tag("integration")
 final class TypedKindTest {
   @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(1).build();
@@ -66,14 +64,19 @@ final class TypedKindTest {
   @JsonInclude(JsonInclude.Include.ALWAYS)
   record Second(int replicas, String image, List<NamedPort> ports, MoreTiers tier, String zone) {}
 
-  /** Removes fields, and makes one optional. */
-  record Third(int replicas, @Nullable String image, boolean paused) {}
+  /** Makes fields optional, before their removal. */
+  record Third(
+      int replicas,
+      @Nullable String image,
+      @Nullable List<Port> ports,
+      @Nullable Tier tier,
+      boolean paused) {}
 
   private static final List<Object> VERSIONS =
       List.of(
           new First(1, "a", List.of(new Port(80)), Tier.WEB),
           new Second(2, "b", List.of(new NamedPort(80, "http")), MoreTiers.BATCH, "eu"),
-          new Third(3, null, true));
+          new Third(3, null, null, null, true));
 
   @SuppressWarnings("unchecked") // the class of a T
   private static <T> FactKind<T> kind(String name, T body) {
@@ -109,10 +112,11 @@ final class TypedKindTest {
   }
 
   @Test
-  void versionsDeclareInAnyOrderAndAllKeepWriting() {
+  void laterVersionsDeclareInAnyOrderAndAllKeepWriting() {
     int run = 0;
     for (List<Object> order : Collections2.permutations(VERSIONS)) {
       String name = "order-" + run++;
+      facts.declare(kind(name, VERSIONS.get(0))).join();
       List<Object> started = new ArrayList<>();
       for (Object version : order) {
         facts.declare(kind(name, version)).join();
@@ -133,6 +137,7 @@ final class TypedKindTest {
 
   @Test
   void versionsDeclareConcurrently() {
+    facts.declare(kind("race", VERSIONS.get(0))).join();
     VERSIONS.stream()
         .map(version -> facts.declare(kind("race", version)))
         .toList()
@@ -152,9 +157,57 @@ final class TypedKindTest {
   }
 
   @Test
+  void aTypeThatKnowsLessRemovesNoCheck() {
+    record Subset(String image) {}
+    record Loose(long replicas, Object ports, String tier) {}
+    record Maps(List<Map<String, Object>> ports) {}
+    KindPolicy full = facts.declare(Kinds.json("reader", First.class)).join();
+    for (Class<?> reader : List.of(Subset.class, Loose.class, Maps.class)) {
+      assertThat(facts.declare(Kinds.json("reader", reader)).join()).isEqualTo(full);
+    }
+  }
+
+  @Test
+  void anIntegerMustFitItsType() {
+    record Sizes(byte tiny, short small, int medium, long large) {}
+    facts.declare(Kinds.json("sizes", Sizes.class)).join();
+    assertWritable(
+        "sizes", new Sizes(Byte.MIN_VALUE, Short.MIN_VALUE, Integer.MIN_VALUE, Long.MIN_VALUE));
+    assertWritable(
+        "sizes", new Sizes(Byte.MAX_VALUE, Short.MAX_VALUE, Integer.MAX_VALUE, Long.MAX_VALUE));
+    String body = "{\"tiny\": %s, \"small\": %s, \"medium\": %s, \"large\": %s}";
+    assertRejected("sizes", body.formatted(300, 0, 0, 0), "tiny");
+    assertRejected("sizes", body.formatted(0, -32769, 0, 0), "small");
+    assertRejected("sizes", body.formatted(0, 0, 3_000_000_000L, 0), "medium");
+    assertRejected("sizes", body.formatted(0, 0, "3e9", 0), "medium");
+    assertRejected("sizes", body.formatted(0, 0, 0, "9223372036854775808"), "large");
+  }
+
+  @Test
+  void aNullInARequiredFieldPointsToNullable() {
+    facts.declare(Kinds.json("nulls", NamedPort.class)).join();
+    assertThatThrownBy(() -> assertWritable("nulls", new NamedPort(1, null)))
+        .hasMessageContainingAll("name", "@Nullable");
+    assertRejected("nulls", "{\"number\": 1, \"name\": null}", "@Nullable");
+  }
+
+  @Test
+  void theAdvisedStepAddsASchemaAndKeepsTheLimits() {
+    FactKind<Port> kind = Kinds.json("late", Port.class);
+    facts.declare(kind, KindPolicy.json().withMaxFacts(7)).join();
+    facts
+        .update(
+            Keys.kind("late"),
+            old -> old.orElseThrow().withJsonSchema(KindPolicy.of(kind).jsonSchema()))
+        .join();
+    assertThat(facts.declare(kind).join().maxFacts()).isEqualTo(7);
+    assertRejected("late", "{}", "number");
+  }
+
+  @Test
   void anOperatorsChangesStay() {
     KindPolicy derived = KindPolicy.of(Kinds.json("tuned", First.class));
-    String schema = derived.jsonSchema().replace("\"integer\"", "\"integer\",\"minimum\":1");
+    String schema = derived.jsonSchema().replace("" + Integer.MIN_VALUE, "1");
     facts.put(Keys.kind("tuned"), derived.withMaxFacts(7).withJsonSchema(schema)).join();
     assertThat(facts.declare(Kinds.json("tuned", Third.class)).join().maxFacts()).isEqualTo(7);
     assertRejected("tuned", "{\"replicas\": 0}", "minimum");
@@ -169,7 +222,8 @@ final class TypedKindTest {
     facts.declare(Kinds.json("changed", Third.class)).join();
     assertThatThrownBy(() -> Calls.await(facts.declare(Kinds.json("changed", Textual.class))))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("[integer] at /replicas, but this program declares [string]");
+        .hasMessageContaining("[integer] at /replicas, but this program declares [string]")
+        .hasMessageContaining("old.orElseThrow().withJsonSchema(");
   }
 
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.WRAPPER_ARRAY)

@@ -52,9 +52,9 @@ public record KindPolicy(
    * time, such as JSpecify's, or may be omitted by {@code @JsonInclude}. Unknown fields are
    * accepted.
    *
-   * <p>It checks booleans, integers, finite numbers, strings, enum constants, lists, maps, and
-   * nested records and beans. It accepts any value for other types, for a type inside itself, and
-   * where an annotation such as {@code @JsonTypeInfo}, {@code @JsonFormat} or
+   * <p>It checks booleans, integers and their ranges, finite numbers, strings, enum constants,
+   * lists, maps, and nested records and beans. It accepts any value for other types, for a type
+   * inside itself, and where an annotation such as {@code @JsonTypeInfo}, {@code @JsonFormat} or
    * {@code @JsonSerialize} chooses the form.
    *
    * @throws IllegalArgumentException unless {@link Kinds#json(String, Class)} made the kind

@@ -4,10 +4,14 @@ package dev.stele.client.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.stele.client.Calls;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
 import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
@@ -16,9 +20,11 @@ import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.PutRequest;
 import io.grpc.Status;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** Declaring a kind creates it, and changes only a derived schema. */
 final class KindDeclarationTest {
@@ -83,7 +89,8 @@ final class KindDeclarationTest {
   @Test
   void aProgramWhoseWritesWouldBeRejectedFailsWithoutPermission() throws Exception {
     theNextWriteFails(storedBy(Second.class), Status.Code.PERMISSION_DENIED, Reason.FORBIDDEN);
-    assertThatThrownBy(() -> Calls.await(facts.declare(version(First.class))))
+    record Third(int cpus, @Nullable String zone) {}
+    assertThatThrownBy(() -> Calls.await(facts.declare(version(Third.class))))
         .isInstanceOf(ForbiddenException.class)
         .hasMessageContainingAll("[/zone]", "stele kind set machine", "\"required\":[\"cpus\"]");
   }
@@ -94,6 +101,34 @@ final class KindDeclarationTest {
     assertThat(Calls.await(facts.declare(version(Second.class))).jsonSchema()).contains("zone");
     assertThat(cluster.a.received(3, PutRequest.class).getIfRevision()).isEqualTo(4);
     assertThat(cluster.a.received(5, PutRequest.class).getIfRevision()).isEqualTo(5);
+  }
+
+  @Test
+  void aSchemaThatDoesNotFitIsLoggedWithTheStepThatKeepsTheLimits() throws Exception {
+    Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.client.KindDeclaration");
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    logger.addAppender(log);
+    try {
+      storedBy(Second.class);
+      Calls.await(facts.declare(version(First.class)));
+      cluster.a.state = key -> Optional.of(FakeWatches.fact(5, Keys.kind("machine"), SMALL));
+      Calls.await(facts.declare(version(First.class)));
+    } finally {
+      logger.detachAppender(log);
+    }
+    String step = "old.orElseThrow().withJsonSchema(";
+    assertThat(log.list)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .anySatisfy(line -> assertThat(line).contains("stricter", "[/zone]", step))
+        .anySatisfy(line -> assertThat(line).contains("is empty", step));
+  }
+
+  @Test
+  void anInvalidNameIsQuoted() {
+    assertThatThrownBy(() -> Calls.await(facts.declare(Kinds.json("siteStatus", First.class))))
+        .isInstanceOf(InvalidRequestException.class)
+        .hasMessageContainingAll("kind/siteStatus", "[a-z][a-z0-9-]{0,31}");
   }
 
   @Test

@@ -76,6 +76,9 @@ public final class JsonSchemaValidator {
                       .pathType(PathType.JSON_POINTER)
                       .build()));
 
+  /** How the {@code $comment} of a schema from the Java client's {@code KindPolicy.of} begins. */
+  private static final String DERIVED = "Derived from a Java type";
+
   private final Schema schema;
 
   private JsonSchemaValidator(Schema schema) {
@@ -170,8 +173,19 @@ public final class JsonSchemaValidator {
         .map(
             error -> {
               String place = error.getInstanceLocation().toString();
-              return (place.isEmpty() ? "" : "at " + place + ", ") + error.getMessage();
+              return (place.isEmpty() ? "" : "at " + place + ", ")
+                  + error.getMessage()
+                  + advice(schema, error);
             });
+  }
+
+  /** Java clients omit a null field, so the error alone does not point to the cause. */
+  private static String advice(Schema schema, Error error) {
+    boolean absent =
+        "required".equals(error.getKeyword()) || error.getInstanceNode() instanceof NullNode;
+    return absent && schema.getSchemaNode().path("$comment").asText().startsWith(DERIVED)
+        ? "; if the field may be null, give it JSpecify's @Nullable in the kind's Java type"
+        : "";
   }
 
   private static List<Error> evaluate(

@@ -28,12 +28,24 @@ public final class DerivedSchema {
   }
 
   /**
-   * A stored schema that also accepts a declared one's bodies.
+   * A stored schema that has been widened by a declared one.
    *
    * @param schema the stored text itself, if nothing has changed
-   * @param relaxed the paths at which the stored schema rejected such bodies
+   * @param relaxed the paths at which the stored schema rejected the declared one's bodies
+   * @param stricter the paths at which it still does
    */
-  public record Widened(String schema, List<String> relaxed) {}
+  public record Widened(String schema, List<String> relaxed, List<String> stricter) {}
+
+  /** The step that changes a kind's schema and keeps its limits. */
+  public static String howToReplace(String kind) {
+    return "replace the schema once all writers have this type: facts.update(Keys.kind(\""
+        + kind
+        + "\"), old -> old.orElseThrow().withJsonSchema(KindPolicy.of(kind).jsonSchema()))";
+  }
+
+  public static boolean isDerived(String schema) {
+    return schema.contains(MARK);
+  }
 
   /** Empty unless the kind stores a Java type as JSON. */
   public static Optional<DerivedSchema> of(FactKind<?> kind) {
@@ -58,7 +70,7 @@ public final class DerivedSchema {
    * @throws IllegalStateException if a field has incompatible types in them
    */
   public Optional<Widened> widen(String stored, String declared) {
-    if (!stored.contains(MARK) || !declared.contains(MARK)) {
+    if (!isDerived(stored) || !isDerived(declared)) {
       return Optional.empty();
     }
     try {
@@ -66,7 +78,7 @@ public final class DerivedSchema {
       SchemaWidening widening = new SchemaWidening(kind);
       widening.widen("", schema, parse(declared));
       String text = schema.equals(parse(stored)) ? stored : new String(mapper.write(schema), UTF_8);
-      return Optional.of(new Widened(text, widening.relaxed()));
+      return Optional.of(new Widened(text, widening.relaxed(), widening.stricter()));
     } catch (ReflectiveOperationException e) {
       throw failure("widen", e);
     }

@@ -8,18 +8,21 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes a stored schema so that it also accepts the bodies of another version of its type. What
- * it accepts in the end does not depend on the order of the versions. Keywords that no type yields,
- * such as an operator's {@code minimum}, stay. Single use.
+ * Adds what another version of a type states to a stored schema: new fields, enum constants, and
+ * that a field is optional. What the version does not know stays checked, because other versions
+ * rely on it. A rolling deployment needs no more, since an added field is never required. Single
+ * use.
  */
 final class SchemaWidening {
   private static final String NULL = "null";
 
   private final String kind;
   private final Set<String> relaxed = new LinkedHashSet<>();
+  private final Set<String> stricter = new LinkedHashSet<>();
 
   SchemaWidening(String kind) {
     this.kind = kind;
@@ -28,6 +31,11 @@ final class SchemaWidening {
   /** The paths at which the stored schema rejected some bodies of the declared one. */
   List<String> relaxed() {
     return List.copyOf(relaxed);
+  }
+
+  /** The paths at which the stored schema still rejects some bodies of the declared one. */
+  List<String> stricter() {
+    return List.copyOf(stricter);
   }
 
   static void allowNull(Map<String, Object> schema) {
@@ -41,11 +49,12 @@ final class SchemaWidening {
    * @throws IllegalStateException if the versions could not read each other's values
    */
   void widen(String path, Map<String, Object> stored, Map<String, Object> declared) {
-    boolean changed = widenType(path, stored, declared);
-    changed |=
-        declared.containsKey("enum")
-            ? add(stored, "enum", values(declared.get("enum")))
-            : stored.remove("enum") != null;
+    String place = path.isEmpty() ? "/" : path;
+    boolean changed = widenType(place, stored, declared);
+    changed |= add(stored, "enum", values(declared.get("enum")));
+    if (Stream.of("type", "enum", "maximum").anyMatch(it -> exceeds(declared, stored, it))) {
+      stricter.add(place);
+    }
     for (String keyword : List.of("items", "additionalProperties")) {
       if (stored.get(keyword) instanceof Map) {
         widen(path + "/*", child(stored, keyword), child(declared, keyword));
@@ -55,18 +64,24 @@ final class SchemaWidening {
       widenProperties(path, stored, declared);
     }
     if (changed) {
-      relaxed.add(path.isEmpty() ? "/" : path);
+      relaxed.add(place);
     }
   }
 
-  private boolean widenType(String path, Map<String, Object> stored, Map<String, Object> declared) {
-    if (!stored.containsKey("type") || !declared.containsKey("type")) {
-      return stored.remove("type") != null;
+  private static boolean exceeds(
+      Map<String, Object> declared, Map<String, Object> stored, String keyword) {
+    if (declared.get(keyword) instanceof Number own
+        && stored.get(keyword) instanceof Number limit) {
+      return own.doubleValue() > limit.doubleValue();
     }
+    return stored.containsKey(keyword) && !declared.containsKey(keyword);
+  }
+
+  private boolean widenType(String path, Map<String, Object> stored, Map<String, Object> declared) {
     Set<@Nullable Object> had = values(stored.get("type"));
     Set<@Nullable Object> needs = values(declared.get("type"));
     for (Object type : needs) {
-      if (!had.contains(type) && !NULL.equals(type)) {
+      if (!had.isEmpty() && !had.contains(type) && !NULL.equals(type)) {
         had.remove(NULL);
         throw new IllegalStateException(
             "the schema of the kind "
@@ -74,12 +89,11 @@ final class SchemaWidening {
                 + " has the type "
                 + had
                 + " at "
-                + (path.isEmpty() ? "/" : path)
+                + path
                 + ", but this program declares ["
                 + type
-                + "]; use a new field, or replace the schema by putting KindPolicy.of(kind) at"
-                + " kind/"
-                + kind);
+                + "]; use a new field, or "
+                + DerivedSchema.howToReplace(kind));
       }
     }
     return add(stored, "type", needs);
@@ -88,25 +102,22 @@ final class SchemaWidening {
   private void widenProperties(
       String path, Map<String, Object> stored, Map<String, Object> declared) {
     Set<@Nullable Object> required = values(stored.get("required"));
+    Map<String, Object> known = child(stored, "properties");
+    Map<String, Object> own = child(declared, "properties");
     for (Object name : List.copyOf(required)) {
-      if (!values(declared.get("required")).contains(name)) {
+      if (!own.containsKey(name)) {
+        stricter.add(path + "/" + name);
+      } else if (!values(declared.get("required")).contains(name)) {
         required.remove(name);
         stored.put("required", new ArrayList<>(required));
         relaxed.add(path + "/" + name);
       }
     }
-    Map<String, Object> known = child(stored, "properties");
-    Map<String, Object> own = child(declared, "properties");
-    Set<String> names = new LinkedHashSet<>(known.keySet());
-    names.addAll(own.keySet());
-    for (String name : names) {
-      if (!known.containsKey(name)) {
+    for (String name : own.keySet()) {
+      if (known.containsKey(name)) {
+        widen(path + "/" + name, child(known, name), child(own, name));
+      } else {
         known.put(name, own.get(name));
-      } else if (own.containsKey(name) || !declared.containsKey("properties")) {
-        // Without properties, the declared value is a map or anything.
-        Map<String, Object> value =
-            own.containsKey(name) ? child(own, name) : child(declared, "additionalProperties");
-        widen(path + "/" + name, child(known, name), value);
       }
       if (!required.contains(name)) {
         // A program that reads a fact without the field may write it back as null.

@@ -70,6 +70,18 @@ final class TypeSchema {
               UUID.class,
               URI.class));
 
+  /** A larger integer would make the fact unreadable. */
+  private static final Map<Long, Set<Class<?>>> MAXIMUMS =
+      Map.of(
+          (long) Byte.MAX_VALUE,
+          Set.of(byte.class, Byte.class),
+          (long) Short.MAX_VALUE,
+          Set.of(short.class, Short.class),
+          (long) Integer.MAX_VALUE,
+          Set.of(int.class, Integer.class, OptionalInt.class),
+          Long.MAX_VALUE,
+          Set.of(long.class, Long.class, OptionalLong.class));
+
   private static final Set<Class<?>> OPTIONALS =
       Set.of(Optional.class, OptionalInt.class, OptionalLong.class, OptionalDouble.class);
 
@@ -125,6 +137,12 @@ final class TypeSchema {
       addConstants(schema, raw);
     } else if (scalar(raw) != null) {
       schema.put("type", scalar(raw));
+      MAXIMUMS.forEach(
+          (maximum, types) -> {
+            if (types.contains(raw)) {
+              schema.putAll(Map.of("minimum", -maximum - 1, "maximum", maximum));
+            }
+          });
     } else if (content != null && (raw.isArray() || TypeTraits.isLibrary(raw))) {
       if (raw.isArray() || Collection.class.isAssignableFrom(raw)) {
         schema.putAll(Map.of("type", "array", "items", element(content)));

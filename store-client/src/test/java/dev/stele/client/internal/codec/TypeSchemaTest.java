@@ -89,7 +89,7 @@ final class TypeSchemaTest {
         jackson,
         """
         {"type": "object", "required": ["paused", "port"],
-         "properties": {"port": {"type": "integer"}, "paused": {"type": "boolean"},
+         "properties": {"port": INT, "paused": {"type": "boolean"},
                         "note": {"type": ["string", "null"]}}}
         """);
   }
@@ -104,7 +104,12 @@ final class TypeSchemaTest {
     // Stored policies have this text.
     assertThat(schema.remove("$comment"))
         .isEqualTo("Derived from a Java type, and widened by Facts.declare.");
-    assertThat(schema).isEqualTo(mapper.readValue(expected, Map.class));
+    String range = "{\"type\": \"integer\", \"minimum\": %s, \"maximum\": %s}";
+    String full =
+        expected
+            .replace("INT", range.formatted(Integer.MIN_VALUE, Integer.MAX_VALUE))
+            .replace("LONG", range.formatted(Long.MIN_VALUE, Long.MAX_VALUE));
+    assertThat(schema).isEqualTo(mapper.readValue(full, Map.class));
   }
 
   @ParameterizedTest
@@ -116,11 +121,11 @@ final class TypeSchemaTest {
         """
         {"type": "object", "required": ["box", "bytes", "count", "phases", "series", "timeout"],
          "properties": {
-           "count": {"type": "integer"},
+           "count": INT,
            "box": {"type": "object", "required": ["value"], "properties": {"value": {"type": "number"}}},
            "phases": {"type": "array", "items": {"type": ["string", "null"], "enum": ["up", "DOWN", null]}},
            "series": {"type": "object",
-                      "additionalProperties": {"type": ["array", "null"], "items": {"type": "integer"}}},
+                      "additionalProperties": {"type": ["array", "null"], "items": LONG}},
            "timeout": {"type": "string"},
            "bytes": {"type": "string"},
            "note": {"type": ["string", "null"]},
@@ -136,7 +141,7 @@ final class TypeSchemaTest {
         jackson,
         """
         {"type": "object", "required": ["id", "max-size", "name", "pair", "tagged"],
-         "properties": {"max-size": {"type": "integer"}, "paused": {"type": ["boolean", "null"]},
+         "properties": {"max-size": INT, "paused": {"type": ["boolean", "null"]},
                         "id": {}, "name": {}, "tagged": {}, "pair": {}}}
         """);
   }
