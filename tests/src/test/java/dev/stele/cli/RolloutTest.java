@@ -9,7 +9,9 @@ import dev.stele.client.Calls;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import dev.stele.client.Watch;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.NotFoundException;
@@ -237,6 +239,33 @@ final class RolloutTest {
     Calls.await(store.rollouts().abort("h", "it crashes"));
     assertThat(awaitEnd("h", Phase.ROLLED_BACK).reason()).isEqualTo("it crashes");
     assertThat(text(all)).isEmpty();
+  }
+
+  @Test
+  void aWatcherMustShowThatItOutlivedTheBake() throws Exception {
+    FactKey<ConfigDocument> canary = Keys.config("i/canary");
+    long written = Calls.await(store.facts().put(canary, port(81))).modRevision();
+    Watch hung = store.watch(Selector.key(canary)).named("i-1").start(batch -> {});
+    try (hung) {
+      await().atMost(Duration.ofSeconds(30)).until(() -> hung.position() >= written);
+      hung.applied(written);
+      Plan<ConfigDocument> plan = Plan.first(canary, 1).bake(Duration.ofSeconds(1));
+      Calls.await(store.rollouts().begin("i", port(81), plan));
+      awaitReason("i", "to show that they outlived the bake");
+      AtomicInteger changes = new AtomicInteger();
+      try (LiveConfig<String> running =
+          store
+              .config(canary, ConfigDocument::text)
+              .named("i-2")
+              .onChange(text -> changes.incrementAndGet())
+              .start()) {
+        await()
+            .atMost(Duration.ofSeconds(45))
+            .until(() -> rollout("i").orElseThrow().phase() == Phase.SUCCEEDED);
+        assertThat(running.get()).isEqualTo("81");
+        assertThat(changes).hasValue(1);
+      }
+    }
   }
 
   private static void awaitReason(String name, String pattern) {

@@ -21,7 +21,8 @@ import java.util.Set;
  *
  * @param rings in rollout order
  * @param bake how long the required watchers must each run the new body without interruption. One
- *     that restarts or reconnects starts over
+ *     that restarts or reconnects starts over. After a bake of 1 s or more, each must show that it
+ *     is still running, which takes a {@link LiveConfig} up to about 10 s
  * @param deadline how long the required watchers can take to apply it. Time during which the store
  *     cannot report their progress does not count. Bake time that is lost counts, up to a fifth of
  *     the deadline each time

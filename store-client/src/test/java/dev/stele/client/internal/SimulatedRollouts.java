@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
 final class SimulatedRollouts {
   private static final FactKind<String> RING = Kinds.json("ring");
   private static final int RINGS = 3;
-  private static final Duration BAKE = Duration.ofMillis(800);
+  private static final Duration BAKE = Duration.ofSeconds(1);
   private static final long HOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(1_500);
 
   /** What is kept of a ring that had the body before. */
@@ -63,6 +63,9 @@ final class SimulatedRollouts {
 
   /** Watchers apply a body that ends so, crash, and are back before the next query. */
   private static final String FATAL = " fatal";
+
+  /** Watchers apply a body that ends so and hang, but stay connected. */
+  private static final String FREEZING = " freezing";
 
   private final SimulatedStore store;
   private final Set<String> refusing = new HashSet<>();
@@ -331,6 +334,10 @@ final class SimulatedRollouts {
     if (refusing.contains(token + "@" + revision)) {
       violations.add("K12: " + rollout + " leaves " + ring + " although a watcher refuses it");
     }
+    Fact body = store.now().get(ring);
+    if (!calm && body != null && body.getBody().toStringUtf8().equals(rollout + FREEZING)) {
+      violations.add("K12: " + rollout + " leaves " + ring + " although its watchers hang");
+    }
     if (!baked.contains(token + "@" + revision)) {
       violations.add(
           "K12: " + rollout + " leaves " + ring + " at " + revision + " without a lasting yes");
@@ -365,7 +372,15 @@ final class SimulatedRollouts {
       watcher.restart();
     }
     long version = fact == null ? 0 : fact.getModRevision();
-    if (watcher.away || version == watcher.evaluated) {
+    if (watcher.away) {
+      return;
+    }
+    if (version == watcher.evaluated) {
+      boolean hangs = !calm && fact != null && fact.getBody().toStringUtf8().endsWith(FREEZING);
+      if (watcher.refused == 0 && !hangs) {
+        // A progress notification.
+        watcher.applied = store.revision();
+      }
       return;
     }
     watcher.evaluated = version;
@@ -406,7 +421,8 @@ final class SimulatedRollouts {
         .rollouts()
         .begin(
             name,
-            name + List.of(BAD, ODD, FATAL, " good", " good").get(store.random.nextInt(5)),
+            name
+                + List.of(BAD, ODD, FATAL, FREEZING, " good", " good").get(store.random.nextInt(6)),
             Plan.first(ring(first), 1 + store.random.nextInt(2))
                 .then(ring(second), 1)
                 .bake(BAKE)

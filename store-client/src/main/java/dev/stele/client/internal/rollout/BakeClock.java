@@ -137,6 +137,12 @@ final class BakeClock {
     return bakedNanos + (baking ? Math.min(askedNanos - lastNanos, LONGEST_GAP_NANOS) : 0);
   }
 
+  /** The same for one watcher. */
+  long bakedAt(long askedNanos, String watcher) {
+    Stream stream = streams.get(watcher);
+    return stream == null ? 0 : bakedAt(askedNanos) - stream.behindNanos();
+  }
+
   long bakedNanos() {
     return bakedNanos;
   }

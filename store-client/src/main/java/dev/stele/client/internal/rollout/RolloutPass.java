@@ -281,6 +281,11 @@ final class RolloutPass {
     return waits.await(pass.facts().get(key, ReadMode.linearizable())).fact();
   }
 
+  /** The store's current revision. */
+  long storeRevision() throws InterruptedException {
+    return waits.await(pass.facts().get(ring().key(), ReadMode.linearizable())).info().revision();
+  }
+
   private static long revisionOf(Optional<Fact<byte[]>> fact) {
     return fact.map(Fact::modRevision).orElse(0L);
   }

@@ -32,6 +32,7 @@ import dev.stele.client.rollout.Plan;
 import dev.stele.client.rollout.Plan.Late;
 import dev.stele.client.rollout.Plan.Ring;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -78,6 +79,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
   /** What the leader knows about the current ring of a rollout. For one pass at a time. */
   private static final class Turn {
     private final BakeClock clock;
+    private final BakeProof proof = new BakeProof();
     private final BackgroundSteps steps;
     private volatile @Nullable HealthProbe probe;
 
@@ -194,8 +196,11 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     if (running != null && (setBack || answer.heard() != WatcherHealth.YES)) {
       running.outdate();
     }
+    boolean unproven = false;
     if (answer.heard() == WatcherHealth.YES) {
-      boolean baked = turn.clock.bakedAt(askedNanos) >= plan.bake().toNanos();
+      boolean elapsed = turn.clock.bakedAt(askedNanos) >= plan.bake().toNanos();
+      boolean baked = isProven(turn, steps, answer, askedNanos) && elapsed;
+      unproven = elapsed && !baked;
       answer = check(turn, new Step(name, steps.ring().key(), steps.revision()), baked);
     }
     if (answer.ending() == Ending.REFUSED) {
@@ -216,9 +221,9 @@ public final class RolloutSteps implements Reconciler<Rollout> {
               + plan.deadline();
       return plan.late() == Late.PAUSE ? steps.pause(why) : steps.fail(why);
     }
-    explain(turn, steps, answer);
+    explain(turn, steps, answer, unproven);
     long pause = PAUSE.toNanos() - (time.nanoTime() - askedNanos);
-    if (answer.heard() == WatcherHealth.YES) {
+    if (answer.heard() == WatcherHealth.YES && !unproven) {
       pause = Math.min(pause, plan.bake().toNanos() - turn.clock.bakedAt(time.nanoTime()));
     }
     // The controller's status lists a failing health check among the stuck keys.
@@ -227,20 +232,31 @@ public final class RolloutSteps implements Reconciler<Rollout> {
         turn.steps.problems().stream().findFirst().map(Problem::toString));
   }
 
+  private static boolean isProven(Turn turn, RolloutPass steps, Answer answer, long askedNanos)
+      throws InterruptedException {
+    Duration bake = steps.plan().bake();
+    return !BakeProof.isNeeded(bake)
+        || turn.proof.count(answer.applied(), turn.clock, askedNanos, bake, steps::storeRevision)
+            >= steps.ring().watchers();
+  }
+
   /** Whether a watcher that the bake depends on has restarted or gone. */
   private static boolean setsBack(Turn turn, RolloutPass steps, Answer answer, long askedNanos) {
     if (answer.heard() == WatcherHealth.NOTHING) {
       return false;
     }
     long penalty = steps.plan().deadline().toNanos() / DEADLINE_PARTS;
+    Map<String, Long> incarnations = new HashMap<>();
+    answer.applied().forEach(watcher -> incarnations.put(watcher.name(), watcher.incarnation()));
     Optional<String> gone =
-        turn.clock.see(answer.applied(), steps.ring().watchers(), askedNanos, penalty);
+        turn.clock.see(incarnations, steps.ring().watchers(), askedNanos, penalty);
     gone.ifPresent(name -> turn.setback = name + " restarted or disconnected during the bake");
     return gone.isPresent();
   }
 
   /** Writes what the rollout waits for into its status. */
-  private void explain(Turn turn, RolloutPass steps, Answer answer) throws InterruptedException {
+  private void explain(Turn turn, RolloutPass steps, Answer answer, boolean unproven)
+      throws InterruptedException {
     boolean baking =
         answer.heard() == WatcherHealth.YES
             || (answer.heard() == WatcherHealth.CHECKING
@@ -250,6 +266,14 @@ public final class RolloutSteps implements Reconciler<Rollout> {
         baking
             ? "baking " + steps.ring().key() + " for " + steps.plan().bake()
             : "waiting: " + answer.why();
+    if (unproven && answer.heard() != WatcherHealth.NOT_YET) {
+      // Writing this reason creates such a revision, even in a store that is otherwise idle.
+      wait =
+          "waiting for the watchers of "
+              + steps.ring().key()
+              + " to show that they outlived the bake, by reporting a revision after "
+              + turn.proof.lastEnd();
+    }
     String reason =
         ApplicationCode.text(wait + (turn.setback.isEmpty() ? "" : "; " + turn.setback));
     Long before = turn.explainedNanos;
@@ -274,11 +298,11 @@ public final class RolloutSteps implements Reconciler<Rollout> {
    * The observed state of a ring.
    *
    * @param why the reason if it is not YES
-   * @param applied the incarnations of the watchers that have the body, by name
+   * @param applied the watchers that have the body
    */
-  private record Answer(WatcherHealth heard, Ending ending, String why, Map<String, Long> applied) {
+  private record Answer(WatcherHealth heard, Ending ending, String why, List<Watcher> applied) {
     Answer(WatcherHealth heard, Ending ending, String why) {
-      this(heard, ending, why, Map.of());
+      this(heard, ending, why, List.of());
     }
 
     static Answer of(WatcherHealth heard, String why) {
@@ -306,7 +330,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     }
     turn.steps.succeeded(QUERY);
     boolean undecided = false;
-    Map<String, Long> applied = new HashMap<>();
+    List<Watcher> applied = new ArrayList<>();
     for (Watcher watcher : report.watchers()) {
       if (watcher.lastRefused() >= revision && watcher.applied() < revision) {
         return Answer.no(watcher.name() + " refuses " + ring.key() + ": " + watcher.lastRefusal());
@@ -315,7 +339,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       // a release that reports only the earliest refusal. Neither counts as applied.
       undecided |= watcher.state() == AppliedReport.State.REFUSED;
       if (watcher.state() == AppliedReport.State.APPLIED) {
-        applied.put(watcher.name(), watcher.incarnation());
+        applied.add(watcher);
       }
     }
     return switch (report.outcome()) {
