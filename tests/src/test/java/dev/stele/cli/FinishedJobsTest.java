@@ -7,12 +7,15 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Calls;
 import dev.stele.client.Keys;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.Operation;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.Workers;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.NotFoundException;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.KindPolicy;
@@ -27,9 +30,12 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What becomes of finished and given-up jobs in a real store. */
 @Tag("integration")
@@ -137,7 +143,6 @@ final class FinishedJobsTest {
     assertThat(Calls.await(store.claims().retry("f"))).containsExactlyInAnyOrderElementsOf(items);
     assertThat(Calls.await(store.claims().list("f")))
         .allMatch(claim -> claim.body().state() == Claim.State.IDLE);
-    Calls.await(store.facts().deleteAll(Selector.prefix("claim/f/")));
   }
 
   @Test
@@ -150,9 +155,54 @@ final class FinishedJobsTest {
     try (Workers workers = store.workers("c").keepFinished(Duration.ofDays(1)).start(job -> {})) {
       until(() -> items("c").size() <= 350);
       assertThat(items("c")).hasSizeGreaterThan(300).contains("4-0").doesNotContain("0-0");
-      assertThat(items("c-other")).hasSize(450);
+      assertThat(items("c-other")).as("not known to be jobs").hasSize(450);
       until(() -> workers.status().healthy());
     }
+  }
+
+  @AfterEach
+  void deleteClaims() throws Exception {
+    Calls.await(store.facts().deleteAll(Selector.prefix("claim/")));
+  }
+
+  @Test
+  void theFinishedJobsOfStoppedWorkersMakeRoomForAnotherPool() throws Exception {
+    Calls.await(store.claims().define("old", Pool.listed()));
+    Calls.await(
+        store.claims().define("ports", new Pool(Pool.Loss.IDLE, 0, 0, new Pool.Numbers(1, 9))));
+    for (int i = 0; i < 8; i++) {
+      putRetired("old/" + i + "-", 100);
+    }
+    Workers workers = store.workers("old").keepFinished(Duration.ofDays(1)).start(job -> {});
+    try (workers) {
+      until(
+          () ->
+              Calls.await(store.facts().get(Keys.claim("old/_removed/epoch"))).fact().isPresent());
+    }
+    List<String> items = IntStream.range(0, 400).mapToObj(i -> "n" + i).toList();
+    assertThat(Calls.await(store.claims().add("new", items))).isEqualTo(400);
+    assertThat(items("old")).hasSize(399).contains("7-0").doesNotContain("0-0");
+
+    putRetired("old/8-", 100);
+    putRetired("old/9-", 100);
+    try (LeaseHandle lease =
+        Calls.await(store.leases().acquire("n", LeaseOptions.ttl(Duration.ofMinutes(1))))) {
+      assertThat(Calls.await(store.claims().next("ports", lease)).grant().item()).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void aFullKindWithoutFinishedJobsNamesTheRemedy() throws Exception {
+    Calls.await(store.claims().define("vms", Pool.listed()));
+    for (int i = 0; i < 10; i++) {
+      putRetired("vms/" + i + "-", 100);
+    }
+    try (StoreClient producer = PatientClient.connect(cluster)) {
+      assertThatThrownBy(() -> Calls.await(producer.claims().add("new", List.of("x"))))
+          .isInstanceOf(LimitExceededException.class)
+          .hasMessageContaining("stele kind set claim --max-facts N");
+    }
+    assertThat(items("vms")).hasSize(1_000);
   }
 
   @Test
@@ -166,6 +216,33 @@ final class FinishedJobsTest {
                   .map(Problem::cause)
                   .anyMatch(cause -> cause.contains("listed items")));
       assertThat(ran).containsExactly("1");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"g, 1, 0", "h, 0, 1"})
+  void aBadJobDoesNotUseUpThePoolsLimit(String pool, int owned, int perOwner) throws Exception {
+    Calls.await(
+        store.claims().define(pool, new Pool(Pool.Loss.IDLE, owned, perOwner, new Pool.Listed())));
+    Calls.await(store.claims().add(pool, List.of("bad", "x", "y")));
+    List<Integer> attempts = new CopyOnWriteArrayList<>();
+    Worker worker =
+        job -> {
+          if (job.item().equals("bad")) {
+            attempts.add(job.attempt());
+            if (ran.size() < 3) {
+              throw new IOException("no picture");
+            }
+          }
+          ran.add(job.item());
+        };
+    try (Workers workers = store.workers(pool).start(worker)) {
+      until(() -> ran.size() == 2 && attempts.size() > 3);
+      Calls.await(store.claims().add(pool, List.of("z")));
+      until(() -> ran.size() == 4);
+      assertThat(ran).containsExactly("x", "y", "z", "bad");
+      assertThat(attempts).isSorted().doesNotHaveDuplicates();
+      assertThat(workers.status().givenUp()).isZero();
     }
   }
 

@@ -54,7 +54,8 @@ public interface WorkersBuilder {
   /**
    * Sets the delay between attempts, which doubles from {@code first} up to {@code max}, less
    * random jitter of up to 20%. The default is 50 ms to 10 s, or to 5 min with {@link #attempts}.
-   * During a delay of more than 100 ms, the item does not count against the {@link #concurrency}.
+   * Unless both the attempt and the delay take at most 100 ms, other items run meanwhile. They then
+   * come first for four times the duration of the attempt, up to a minute.
    *
    * @throws IllegalArgumentException if {@code first} is less than 1 ms or more than {@code max}
    */
@@ -67,8 +68,8 @@ public interface WorkersBuilder {
    * again has no effect; afterwards it runs again, at a higher claim epoch. Items that were given
    * up are never removed.
    *
-   * <p>With or without this option, the oldest finished items are removed when the kind {@code
-   * claim} has used 90% of its quota.
+   * <p>With or without this option, the oldest finished jobs of all pools are removed when the kind
+   * {@code claim} has used 90% of its quota.
    *
    * @throws IllegalArgumentException if it is negative
    */

@@ -15,9 +15,11 @@ import dev.stele.client.internal.controller.SimulatedParts;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import org.junit.jupiter.api.AfterEach;
@@ -73,7 +75,7 @@ final class WorkersRecoveryTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1, 1, 0", "100, 5, 0", "100, 1, 0", "30, 5, 40"})
+  @CsvSource({"1, 1, 0", "100, 5, 0", "100, 1, 0", "30, 5, 40", "30, 1, 5"})
   void aMinuteInWhichEveryJobFailsGivesUpNone(int items, int concurrency, int timeoutSeconds) {
     addUpTo(items);
     long upNanos = cluster.time.nanoTime() + 60_000_000_000L;
@@ -95,7 +97,6 @@ final class WorkersRecoveryTest {
       assertThat(workers.status().healthy()).isFalse();
       assertThat(workers.status().problems().get(0).toString())
           .contains("cannot finish item 1", "connection refused");
-      assertThat(workers.running()).as("the rest is left to other processes").isLessThan(60);
     }
     passSeconds(timeoutSeconds == 0 ? 15 : 30);
     assertThat(workers.status().givenUp()).isZero();
@@ -127,6 +128,48 @@ final class WorkersRecoveryTest {
     assertThat(workers.status().givenUp()).isEqualTo(1);
     assertThat(store.pool.open()).noneMatch(item -> item.startsWith("item 1 "));
     assertThat(workers.status().healthy()).isTrue();
+  }
+
+  /** The bad jobs come first, and each good one takes 100 ms. */
+  @ParameterizedTest
+  @CsvSource({"1, 5, 18", "3, 5, 35", "12, 10, 180", "100, 0, 30"})
+  void badJobsTakeLittleMoreThanTheirFirstAttempts(int bad, int timeoutSeconds, int seconds) {
+    addUpTo(bad + 100);
+    Set<String> failing = new HashSet<>();
+    long begin = cluster.time.nanoTime();
+    long[] last = {0};
+    draft()
+        .start(
+            job -> {
+              if (failing.size() < bad || failing.contains(job.item())) {
+                failing.add(job.item());
+                life.take(ran.size() < 100 ? timeoutSeconds * 1_000_000_000L : 0);
+                throw new IOException("timeout");
+              }
+              life.take(100_000_000L);
+              note(job);
+              last[0] = cluster.time.nanoTime();
+            });
+    passSeconds(seconds);
+    assertThat(ran).hasSize(100);
+    assertThat(Duration.ofNanos(last[0] - begin)).isLessThan(Duration.ofSeconds(seconds));
+  }
+
+  @Test
+  void aBacklogDoesNotStarveARetry() {
+    addUpTo(40);
+    draft()
+        .start(
+            job -> {
+              note(job);
+              life.take(1_000_000_000L);
+              if (job.attempt() == 1) {
+                throw new IOException("timeout");
+              }
+            });
+    passSeconds(90);
+    assertThat(ran).hasSize(80);
+    assertThat(ran.indexOf("1.2")).isBetween(2, 8);
   }
 
   @Test

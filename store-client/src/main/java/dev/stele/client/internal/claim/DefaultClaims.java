@@ -33,6 +33,7 @@ import dev.stele.client.kind.Pool;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -40,6 +41,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -49,6 +51,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
   private final PendingGrants grants;
   private final Facts facts;
   private final OwnedClaims ownership;
+  private final FullKind full;
 
   /**
    * The claims of one client.
@@ -59,6 +62,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
     this.calls = new ClaimRpc(rpcClient);
     this.grants = rpcClient.grants();
     this.facts = facts;
+    this.full = new FullKind(facts, scheduler);
     this.ownership = new OwnedClaims(calls, facts, watches, scheduler, rpcClient.callbacks());
   }
 
@@ -70,7 +74,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
 
   @Override
   public CompletableFuture<Integer> add(String pool, Collection<String> items) {
-    return new BulkAdd(facts, Names.text("the pool name", pool), items).start();
+    return new BulkAdd(facts, Names.text("the pool name", pool), items).start(full);
   }
 
   @Override
@@ -96,24 +100,30 @@ public final class DefaultClaims implements Claims, AutoCloseable {
 
   @Override
   public CompletableFuture<ClaimHandle> next(String pool, LeaseHandle lease) {
-    return hold(lease, () -> calls.next(pool, lease.ref()));
+    return hold(lease, () -> full.write(Set.of(), () -> calls.next(pool, lease.ref())));
   }
 
   @Override
   public CompletableFuture<ClaimGrant> next(String pool, LeaseRef lease) {
-    return grants.offer(calls.next(pool, lease), () -> {}, grant -> giveBack(grant, lease));
+    return grants.offer(
+        full.write(Set.of(), () -> calls.next(pool, lease)),
+        () -> {},
+        grant -> giveBack(grant, lease));
   }
 
   @Override
   public CompletableFuture<ClaimHandle> takeover(
       FactKey<Claim> claim, long epoch, LeaseHandle lease) {
-    return hold(lease, () -> calls.takeover(claim, epoch, lease.ref()));
+    return hold(
+        lease, () -> full.write(Set.of(claim), () -> calls.takeover(claim, epoch, lease.ref())));
   }
 
   @Override
   public CompletableFuture<ClaimGrant> takeover(FactKey<Claim> claim, long epoch, LeaseRef lease) {
     return grants.offer(
-        calls.takeover(claim, epoch, lease), () -> {}, grant -> giveBack(grant, lease));
+        full.write(Set.of(claim), () -> calls.takeover(claim, epoch, lease)),
+        () -> {},
+        grant -> giveBack(grant, lease));
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the end of the lease gives it back otherwise
@@ -184,6 +194,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
 
     private final Facts facts;
     private final List<FactKey<Claim>> keys = new ArrayList<>();
+    private final AtomicInteger added = new AtomicInteger();
     private volatile EpochFloor floor;
 
     /**
@@ -206,13 +217,14 @@ public final class DefaultClaims implements Claims, AutoCloseable {
     }
 
     /** Returns how many items were added. */
-    CompletableFuture<Integer> start() {
-      CompletableFuture<Integer> added = ClientFuture.completed(0);
+    CompletableFuture<Integer> start(FullKind full) {
+      Set<FactKey<Claim>> all = new HashSet<>(keys);
+      CompletableFuture<?> done = ClientFuture.completed(0);
       for (int from = 0; from < keys.size(); from += CHUNK) {
         List<FactKey<Claim>> chunk = keys.subList(from, Math.min(from + CHUNK, keys.size()));
-        added = added.thenCompose(soFar -> add(chunk).thenApply(more -> soFar + more));
+        done = done.thenCompose(before -> full.write(all, () -> add(chunk)));
       }
-      return added;
+      return done.thenApply(last -> added.get());
     }
 
     /** A producer may have permissions on single items only, and then cannot read the floor. */
@@ -238,7 +250,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
           .thenCompose(
               result -> {
                 if (result.succeeded()) {
-                  return ClientFuture.completed(chunk.size());
+                  return ClientFuture.completed(added.addAndGet(chunk.size()));
                 }
                 EpochFloor stored =
                     readsFloor ? assumed.read(result.got(0, assumed.key())) : assumed;
@@ -251,11 +263,11 @@ public final class DefaultClaims implements Claims, AutoCloseable {
     }
 
     private CompletableFuture<Integer> oneByOne(List<FactKey<Claim>> chunk, boolean readsFloor) {
-      CompletableFuture<Integer> added = ClientFuture.completed(0);
+      CompletableFuture<Integer> done = ClientFuture.completed(0);
       for (FactKey<Claim> key : chunk) {
-        added = added.thenCombine(together(List.of(key), readsFloor), Integer::sum);
+        done = done.thenCombine(together(List.of(key), readsFloor), Math::max);
       }
-      return added;
+      return done;
     }
   }
 }

@@ -13,10 +13,12 @@ import java.util.Optional;
  * The highest claim epoch among the items that workers have removed from a pool. New items start at
  * it, so that an item's epoch keeps growing if it is added again.
  *
+ * <p>Its presence also says that the pool holds jobs, so workers create it early in a large pool.
+ *
  * <p>It is stored as a retired claim below the pool's prefix. There it belongs to no pool, and the
  * permissions that producers and workers have on the pool's claims cover it.
  *
- * @param revision of its last change; 0 if nothing was removed yet
+ * @param revision of its last change; 0 if it is not stored
  */
 public record EpochFloor(FactKey<Claim> key, long epoch, long revision) {
   /** The floor of a pool from which nothing was removed. */

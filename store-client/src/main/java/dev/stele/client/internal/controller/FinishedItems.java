@@ -1,32 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
-import dev.stele.client.Compare;
-import dev.stele.client.Compare.Relation;
 import dev.stele.client.Fact;
 import dev.stele.client.Facts;
-import dev.stele.client.Keys;
-import dev.stele.client.ListOptions;
-import dev.stele.client.Operation;
-import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.claim.ClaimQuota;
 import dev.stele.client.internal.claim.EpochFloor;
-import dev.stele.client.internal.claim.FailedItems;
+import dev.stele.client.internal.claim.ItemRemoval;
 import dev.stele.client.internal.controller.PoolItem.Setting;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
-import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
-import dev.stele.client.kind.Pool;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -34,21 +25,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
 /**
- * Removes a pool's finished items, oldest first: after their retention time, and when the kind
- * {@code claim} is nearly full, because all pools share its quota. Items that were given up stay.
- * Every process does this, and conditional deletes make that safe. Thread-safe.
+ * Removes a pool's finished items after their retention time, and applies the {@link ClaimQuota}
+ * before the kind {@code claim} is full. Items that were given up stay. Every process does this,
+ * and conditional deletes make that safe. Thread-safe.
  */
 final class FinishedItems {
   private static final String STEP = "remove finished items";
   private static final Log LOG = Log.of(FinishedItems.class);
-
-  /** In percent of the quota: removal starts above the first, and goes down to the second. */
-  private static final int FULL = 90;
-
-  private static final int TARGET = 80;
-
-  /** Each item may take two of the 128 operations of a transaction. */
-  private static final int BATCH = 63;
 
   private static final long MIN_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -65,7 +48,7 @@ final class FinishedItems {
   private final long startMillis;
   private final AtomicBoolean running = new AtomicBoolean();
   private final AtomicBoolean warned = new AtomicBoolean();
-  private volatile long quota = KindPolicy.DEFAULT_MAX_FACTS;
+  private volatile ClaimQuota quota;
 
   private volatile boolean quotaAsked;
   private volatile long askAgainNanos;
@@ -88,6 +71,7 @@ final class FinishedItems {
     this.informer = informer;
     this.facts = facts;
     this.ended = ended;
+    this.quota = ClaimQuota.assumed(facts);
     this.startMillis = nowMillis();
     this.recountNanos = setting.time().nanoTime();
     this.askAgainNanos = recountNanos;
@@ -111,7 +95,8 @@ final class FinishedItems {
 
   /** Runs a round early if the pool changes fast enough to fill the kind before the next poll. */
   void changed(int count) {
-    if ((changes.addAndGet(count) > quota / 50 || !quotaAsked) && !scheduled.getAndSet(true)) {
+    if ((changes.addAndGet(count) > quota.limit() / 50 || !quotaAsked)
+        && !scheduled.getAndSet(true)) {
       setting
           .time()
           .schedule(
@@ -158,19 +143,16 @@ final class FinishedItems {
             .toList();
     claims.stream().filter(claim -> isBelow(floor, claim)).findFirst().ifPresent(this::warnOfFall);
     List<Fact<Claim>> retired =
-        claims.stream()
-            .filter(claim -> claim.body().state() == Claim.State.RETIRED)
-            .sorted(Comparator.comparingLong(Fact::modRevision))
-            .toList();
+        claims.stream().filter(claim -> claim.body().state() == Claim.State.RETIRED).toList();
     if (retired.isEmpty()) {
       return ClientFuture.completed(true);
     }
-    return excess(view.size(), retired.size())
+    List<Fact<Claim>> expired = retired.stream().filter(this::isExpired).toList();
+    return readQuota(view.size())
+        .thenCompose(read -> expire(expired, floor))
+        .thenCompose(ok -> ok ? mark(view.size(), floor) : ClientFuture.completed(false))
         .thenCompose(
-            excess ->
-                excess > 0 || retired.stream().anyMatch(this::isExpired)
-                    ? remove(retired, excess, floor)
-                    : ClientFuture.completed(true));
+            ok -> ok ? makeRoom(view.size(), retired.size()) : ClientFuture.completed(false));
   }
 
   private String item(Fact<Claim> claim) {
@@ -201,166 +183,77 @@ final class FinishedItems {
     return setting.keep().filter(keep -> age.compareTo(keep) >= 0).isPresent();
   }
 
-  /** How many claims must go to make room in the kind. */
-  private CompletableFuture<Long> excess(int size, int retired) {
+  private CompletableFuture<Boolean> expire(List<Fact<Claim>> expired, EpochFloor floor) {
+    if (expired.isEmpty()) {
+      return ClientFuture.completed(true);
+    }
+    return ItemRemoval.prepare(facts, setting.pool(), floor)
+        .thenApply(
+            it ->
+                it.orElseThrow(
+                    () -> new IllegalStateException("keepFinished needs a pool of listed items")))
+        .thenCompose(it -> it.delete(expired.stream().filter(it::isFinished).toList()));
+  }
+
+  private CompletableFuture<Boolean> readQuota(int size) {
     long now = setting.time().nanoTime();
-    if (now - askAgainNanos < 0 && !isFull(size)) {
-      return ClientFuture.completed(0L);
+    if (now - askAgainNanos < 0 && !quota.isFull(size)) {
+      return ClientFuture.completed(true);
     }
     quotaAsked = true;
-    return facts
-        .get(Keys.kind(Kinds.CLAIM.name()))
-        .thenCompose(
-            policy -> {
-              quota =
-                  policy
-                      .fact()
-                      .map(it -> it.body().maxFacts())
-                      .orElse(KindPolicy.DEFAULT_MAX_FACTS);
-              boolean due = now - recountNanos >= 0 || size - sizeBefore > quota / 50;
-              if (isFull(size) || retired < quota / 100 || !due) {
-                return ClientFuture.completed((long) size);
-              }
-              recountNanos = now + RECOUNT_NANOS;
-              sizeBefore = size;
-              return count(size);
+    return ClaimQuota.read(facts)
+        .thenApply(
+            read -> {
+              quota = read;
+              askAgainNanos = now;
+              return true;
             })
-        .thenApply(all -> isFull(all) ? all - (long) (quota * (TARGET / 100.0)) : 0)
         .exceptionallyCompose(
             failure -> {
-              if (isFull(size) || !isForbidden(failure)) {
+              if (quota.isFull(size) || !ClaimQuota.isForbidden(failure)) {
                 return ClientFuture.failed(failure);
               }
               // A small pool needs no permission to read the quota.
               askAgainNanos = now + FORBIDDEN_NANOS;
-              return ClientFuture.completed(0L);
+              return ClientFuture.completed(true);
             });
   }
 
-  private static boolean isForbidden(Throwable failure) {
-    return ApplicationCode.unwrap(failure) instanceof ForbiddenException;
-  }
-
-  private boolean isFull(long claims) {
-    return claims > quota * (FULL / 100.0);
-  }
-
-  /** The number of all claims; that of the pool if the others may not be read. */
-  private CompletableFuture<Long> count(long own) {
-    AtomicLong all = new AtomicLong();
+  /** Lets other clients remove this pool's finished items, also after its workers have stopped. */
+  private CompletableFuture<Boolean> mark(int size, EpochFloor floor) {
+    if (floor.revision() != 0 || size < quota.limit() / 1_000) {
+      return ClientFuture.completed(true);
+    }
     return facts
-        .forEach(Kinds.CLAIM, "", ListOptions.defaults(), claim -> all.incrementAndGet())
-        .thenApply(walked -> all.get())
+        .txn()
+        .when(floor.unchanged())
+        .then(floor.raiseTo(0))
+        .commit()
+        .thenApply(result -> true)
         .exceptionallyCompose(
             failure ->
-                isForbidden(failure) ? ClientFuture.completed(own) : ClientFuture.failed(failure));
-  }
-
-  private CompletableFuture<Boolean> remove(
-      List<Fact<Claim>> retired, long excess, EpochFloor floor) {
-    return facts
-        .get(Keys.pool(setting.pool()))
-        .thenCompose(
-            got -> {
-              // A range would hand a removed item out again.
-              Optional<Fact<Pool>> pool =
-                  got.fact().filter(fact -> fact.body().range() instanceof Pool.Listed);
-              if (pool.isEmpty()) {
-                return setting.keep().isEmpty()
+                ApplicationCode.unwrap(failure) instanceof LimitExceededException
+                        || ClaimQuota.isForbidden(failure)
                     ? ClientFuture.completed(true)
-                    : ClientFuture.failed(
-                        new IllegalStateException("keepFinished needs a pool of listed items"));
-              }
-              // The records are read after the claims, and were written before them.
-              return new FailedItems(facts, setting.pool())
-                  .list()
-                  .thenCompose(
-                      records ->
-                          new Removal(pool.get(), records, floor)
-                              .delete(select(retired, records, excess)));
-            });
+                    : ClientFuture.failed(failure));
   }
 
-  private List<Fact<Claim>> select(
-      List<Fact<Claim>> retired, Map<String, Fact<String>> records, long excess) {
-    List<Fact<Claim>> selected = new ArrayList<>();
-    int early = 0;
-    for (Fact<Claim> claim : retired) {
-      Fact<String> record = records.get(item(claim));
-      boolean expired = isExpired(claim);
-      if ((record == null || !FailedItems.isGivenUp(claim, record))
-          && (expired || selected.size() < excess)) {
-        selected.add(claim);
-        early += expired ? 0 : 1;
-      }
+  private CompletableFuture<Boolean> makeRoom(int size, int retired) {
+    ClaimQuota known = quota;
+    long now = setting.time().nanoTime();
+    boolean due = now - recountNanos >= 0 || size - sizeBefore > known.limit() / 50;
+    if (!known.isFull(size) && (!due || retired < known.limit() / 100 || now - askAgainNanos < 0)) {
+      return ClientFuture.completed(true);
     }
-    if (early > 0) {
-      LOG.atWarn()
-          .addKeyValue("pool", setting.pool())
-          .log(
-              setting.steps().owner()
-                  + " removes its "
-                  + early
-                  + " oldest finished items, because the kind claim is nearly full; they run again"
-                  + " if they are added again. To keep more, run 'stele kind set claim --max-facts"
-                  + " N'");
-    }
-    return selected;
-  }
-
-  /** Deletes claims in one transaction after another. */
-  private final class Removal {
-    private final Fact<Pool> pool;
-    private final Map<String, Fact<String>> records;
-    private volatile EpochFloor floor;
-
-    Removal(Fact<Pool> pool, Map<String, Fact<String>> records, EpochFloor floor) {
-      this.pool = pool;
-      this.records = records;
-      this.floor = floor;
-    }
-
-    CompletableFuture<Boolean> delete(List<Fact<Claim>> claims) {
-      CompletableFuture<Boolean> done = ClientFuture.completed(true);
-      for (int from = 0; from < claims.size(); from += BATCH) {
-        List<Fact<Claim>> batch = claims.subList(from, Math.min(from + BATCH, claims.size()));
-        done = done.thenCompose(ok -> ok ? deleteBatch(batch) : ClientFuture.completed(false));
-      }
-      return done;
-    }
-
-    private CompletableFuture<Boolean> deleteBatch(List<Fact<Claim>> claims) {
-      List<Compare> conditions = new ArrayList<>(List.of(unchanged(pool), floor.unchanged()));
-      List<Operation> writes = new ArrayList<>();
-      for (Fact<Claim> claim : claims) {
-        conditions.add(unchanged(claim));
-        writes.add(Operation.delete(claim.key()));
-        Fact<String> outdated = records.get(item(claim));
-        if (outdated != null) {
-          writes.add(Operation.delete(outdated.key()));
-        }
-      }
-      long highest = claims.stream().mapToLong(claim -> claim.body().epoch()).max().orElse(0);
-      boolean raises = highest > floor.epoch();
-      if (raises) {
-        writes.add(floor.raiseTo(highest));
-      }
-      return facts
-          .txn()
-          .when(conditions.toArray(Compare[]::new))
-          .then(writes.toArray(Operation[]::new))
-          .commit()
-          .thenApply(
-              result -> {
-                if (result.succeeded() && raises) {
-                  floor = new EpochFloor(floor.key(), highest, result.revision());
-                }
-                return result.succeeded();
-              });
-    }
-
-    private static Compare unchanged(Fact<?> fact) {
-      return Compare.modRevision(fact.key(), Relation.EQUAL, fact.modRevision());
-    }
+    recountNanos = now + RECOUNT_NANOS;
+    sizeBefore = size;
+    return known
+        .list("")
+        .exceptionallyCompose(
+            failure ->
+                ClaimQuota.isForbidden(failure)
+                    ? known.list(setting.pool() + "/")
+                    : ClientFuture.failed(failure))
+        .thenCompose(claims -> known.makeRoom(claims, Set.of(setting.pool()), Set.of()));
   }
 }

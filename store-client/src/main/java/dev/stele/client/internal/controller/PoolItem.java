@@ -32,9 +32,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An item that this process owns, from its first attempt until the store has recorded its outcome.
- * A failed item is kept during its backoff: if it were released, it would be the first to be handed
- * out again. It is given up only on evidence against it: its worker threw, or its owners were lost.
- * Thread-safe.
+ * A failed item is kept during its backoff, unless it is {@linkplain ReleasedItems in the way}. It
+ * is given up only on evidence against it: its worker threw, or its owners were lost. Thread-safe.
  */
 final class PoolItem implements Job {
   private static final Log LOG = Log.of(PoolItem.class);
@@ -51,7 +50,7 @@ final class PoolItem implements Job {
   /** Each owner makes two changes, and producers may put the item in between. */
   private static final HistoryOptions RECENT = HistoryOptions.defaults().limit(4 * MAX_ANY_OWNERS);
 
-  /** An item keeps its worker slot during a backoff up to this. */
+  /** An item keeps its worker slot if neither its attempt nor its backoff is longer. */
   private static final long SHORT_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final Setting setting;
@@ -66,10 +65,18 @@ final class PoolItem implements Job {
 
   private volatile Wait wait;
   private volatile long firstFailureNanos;
+  private volatile long dueNanos;
+
+  /** At least the number of owners since the item was added or last retired. */
+  private volatile long owners;
+
   private @Nullable Task task;
   private boolean interrupted;
 
   private record Wait(String what, long sinceNanos) {}
+
+  /** The failures of an item in this process, and when its next attempt is due. */
+  record Failures(int nextAttempt, long firstNanos, long dueNanos) {}
 
   /** The workers that count the item against their concurrency. */
   interface Owner {
@@ -80,8 +87,10 @@ final class PoolItem implements Job {
      */
     void park(PoolItem item);
 
-    /** The item has failed, and another item may take its slot during the backoff. */
-    void backsOff(PoolItem item);
+    /**
+     * An attempt has failed after this time, and another item may take its slot during the backoff.
+     */
+    void backsOff(PoolItem item, long tookNanos);
 
     /** Calls {@link PoolItem#proceed} once the item has a slot. */
     void ready(PoolItem item);
@@ -104,7 +113,32 @@ final class PoolItem implements Job {
     this.term = term;
     this.claim = claim;
     this.owner = owner;
+    this.owners = claim.grant().epoch();
+    this.dueNanos = setting.time().nanoTime();
     this.wait = new Wait("the history", setting.time().nanoTime());
+  }
+
+  /** Continues the attempts of an item that this process had released. Call it before start. */
+  void resume(Failures earlier) {
+    attempts.set(earlier.nextAttempt());
+    firstFailureNanos = earlier.firstNanos();
+    dueNanos = earlier.dueNanos();
+  }
+
+  /** Whether the item waits for a retry, and a release would not come close to giving it up. */
+  boolean isReleasable() {
+    return backingOff.get() && attempt() > 1 && owners < MAX_ANY_OWNERS / 2;
+  }
+
+  Failures failures() {
+    return new Failures(attempt(), firstFailureNanos, dueNanos);
+  }
+
+  /** Releases the item, unless its next attempt has started. */
+  void release() {
+    if (backingOff.getAndSet(false)) {
+      end(false);
+    }
   }
 
   private void waitFor(String what) {
@@ -145,7 +179,7 @@ final class PoolItem implements Job {
   }
 
   /** Why to give the item up, judging by its owners since it was added or last retired. */
-  private static Optional<String> evidence(List<FactChange<Claim>> newestFirst) {
+  private Optional<String> evidence(List<FactChange<Claim>> newestFirst) {
     List<FactChange<Claim>> open =
         newestFirst.stream()
             .takeWhile(change -> change.fact().isPresent() && !leaves(change, Claim.State.RETIRED))
@@ -157,7 +191,7 @@ final class PoolItem implements Job {
     if (lost >= WorkersBuilder.MAX_OWNERS) {
       return Optional.of(lost + " owners took it without finishing it");
     }
-    long owners = open.stream().filter(change -> leaves(change, Claim.State.OWNED)).count();
+    owners = open.stream().filter(change -> leaves(change, Claim.State.OWNED)).count();
     return owners >= MAX_ANY_OWNERS
         ? Optional.of("it was handed out " + owners + " times without being finished")
         : Optional.empty();
@@ -172,8 +206,15 @@ final class PoolItem implements Job {
   }
 
   private void runInSlot() {
-    backingOff.set(true);
-    requestSlot();
+    long left = dueNanos - setting.time().nanoTime();
+    if (left > 0) {
+      waitFor("the backoff before attempt " + attempt());
+      owner.backsOff(this, 0);
+      backOff(left);
+    } else {
+      backingOff.set(true);
+      requestSlot();
+    }
   }
 
   private void requestSlot() {
@@ -245,8 +286,9 @@ final class PoolItem implements Job {
       return;
     }
     setting.steps().failed(finishStep(), failure);
+    long now = setting.time().nanoTime();
     if (attempt() == 1) {
-      firstFailureNanos = setting.time().nanoTime();
+      firstFailureNanos = now;
     }
     if (setting.retries().isExhausted(attempt(), startNanos - firstFailureNanos)) {
       giveUp(ApplicationCode.text(failure));
@@ -254,8 +296,9 @@ final class PoolItem implements Job {
     }
     long pause = setting.retries().backoffNanos(attempt(), setting.time().random());
     waitFor("the backoff before attempt " + attempts.incrementAndGet());
-    if (pause > SHORT_BACKOFF_NANOS) {
-      owner.backsOff(this);
+    dueNanos = now + pause;
+    if (Math.max(pause, now - startNanos) > SHORT_BACKOFF_NANOS) {
+      owner.backsOff(this, now - startNanos);
     }
     backOff(pause);
   }

@@ -14,9 +14,11 @@ import dev.stele.client.controller.Workers;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.error.PoolExhaustedException;
 import dev.stele.client.error.Reason;
+import dev.stele.client.error.RefusedException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.controller.PoolItem.Setting;
 import dev.stele.client.kind.Claim;
@@ -40,8 +42,16 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
   /** The polling interval for items that the informer misses. */
   static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** Up to this many items may back off, or wait for their failure record, without a slot. */
+  /** No item is taken while this many back off, or wait for their failure record. */
   static final int MAX_PARKED = 1_000;
+
+  /**
+   * After a failed attempt, new items come before retries for this many times its duration. So jobs
+   * that keep failing get about a fifth of the time while others wait.
+   */
+  private static final int YIELD_FACTOR = 4;
+
+  private static final long MAX_YIELD_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private static final String TAKE = "take an item";
 
@@ -61,7 +71,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     super(closer, setting.threads(), informer);
     this.setting = setting;
     this.informer = informer;
-    this.streak = new FailureStreak(setting.concurrency(), setting.time());
+    this.streak = new FailureStreak(setting.time());
     // Without a name the store generates one, so each process has its own lease.
     this.campaign = election.campaign(setting.steps().owner(), "", setting.facts(), this);
   }
@@ -163,11 +173,15 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     private final Set<PoolItem> parked = new HashSet<>();
     private final Set<PoolItem> rejected = new HashSet<>();
 
-    /** Parked items that need a slot to continue. They come before new items. */
+    /** Parked items that need a slot to continue. */
     private final Set<PoolItem> due = new LinkedHashSet<>();
 
     private final FinishedItems finished;
-    private boolean pacing;
+    private final ReleasedItems released = new ReleasedItems(setting, informer);
+
+    /** Until then, new items come before retries. */
+    private long yieldNanos = setting.time().nanoTime();
+
     private boolean asking;
     private boolean exhausted;
     private boolean ending;
@@ -208,21 +222,24 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       return items.size() - parked.size() >= setting.concurrency();
     }
 
+    private synchronized boolean retriesYield() {
+      return yieldNanos - setting.time().nanoTime() > 0;
+    }
+
+    private synchronized boolean mayAsk() {
+      return !ending && !asking && !exhausted && rejected.isEmpty() && parked.size() < MAX_PARKED;
+    }
+
     private synchronized @Nullable PoolItem nextDue() {
-      if (due.isEmpty() || isFull()) {
+      if (isFull()) {
         return null;
       }
-      PoolItem item = due.iterator().next();
+      boolean newFirst = retriesYield() && (asking || mayAsk());
+      PoolItem item =
+          due.stream().filter(it -> !newFirst || it.attempt() == 1).findFirst().orElse(null);
       due.remove(item);
       parked.remove(item);
       return item;
-    }
-
-    private void endPacing() {
-      synchronized (this) {
-        pacing = false;
-      }
-      fill();
     }
 
     /** Gives the free worker slots to retries, or requests one more item. */
@@ -232,25 +249,30 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         item.proceed();
       }
       synchronized (this) {
-        if (ending || asking || exhausted || isFull() || !rejected.isEmpty()) {
-          return;
-        }
-        long delay = streak.delayNanos();
-        if (delay > 0) {
-          if (!pacing) {
-            pacing = true;
-            setting.time().schedule(delay, this::endPacing);
-          }
+        if (!mayAsk() || isFull()) {
           return;
         }
         asking = true;
         // Until the answer, or a change, says otherwise.
         exhausted = true;
       }
-      setting
-          .steps()
-          .retry(TAKE, () -> setting.claims().next(setting.pool(), term.lease()), this::isAnswer)
-          .whenComplete((claim, failure) -> taken(claim));
+      setting.steps().retry(TAKE, this::take, this::isAnswer).whenComplete((it, e) -> taken(it));
+    }
+
+    private CompletableFuture<ClaimHandle> take() {
+      Fact<Claim> chosen = released.choose(!retriesYield()).orElse(null);
+      if (chosen == null) {
+        return setting.claims().next(setting.pool(), term.lease());
+      }
+      // The cache may be behind the store.
+      return setting
+          .claims()
+          .takeover(chosen.key(), chosen.body().epoch(), term.lease())
+          .exceptionallyCompose(
+              failure ->
+                  ApplicationCode.unwrap(failure) instanceof RefusedException
+                      ? setting.claims().next(setting.pool(), term.lease())
+                      : ClientFuture.failed(failure));
     }
 
     private boolean isAnswer(Throwable failure) {
@@ -266,6 +288,9 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
     private void taken(@Nullable ClaimHandle claim) {
       PoolItem item = claim == null ? null : new PoolItem(setting, term, claim, this);
+      if (item != null) {
+        released.taken(item);
+      }
       boolean late;
       synchronized (this) {
         // Atomically, so that no other thread sees a free slot in between.
@@ -277,7 +302,6 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
             parked.add(item);
           }
           items.add(item);
-          streak.taken();
           limit = null;
           exhausted = false;
         }
@@ -286,9 +310,15 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         CompletableFuture<?> unused = claim.release();
       } else if (item != null) {
         item.start();
+      } else if (limit != null) {
+        releasable().ifPresent(released::makeRoom);
       }
       releaseOrphans();
       fill();
+    }
+
+    private synchronized Optional<PoolItem> releasable() {
+      return items.stream().filter(it -> parked.contains(it) && it.isReleasable()).findFirst();
     }
 
     /** Releases claims that the store granted but whose responses this process never received. */
@@ -334,7 +364,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     @Override
     public void park(PoolItem item) {
       synchronized (this) {
-        if (parked.size() < MAX_PARKED && items.contains(item)) {
+        if (items.contains(item)) {
           parked.add(item);
         }
       }
@@ -342,8 +372,16 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     }
 
     @Override
-    public void backsOff(PoolItem item) {
-      streak.failed(item);
+    public void backsOff(PoolItem item, long tookNanos) {
+      long nanos = Math.min(MAX_YIELD_NANOS, YIELD_FACTOR * tookNanos);
+      synchronized (this) {
+        // New items that fail must not put off the retries of others without end.
+        long until = setting.time().nanoTime() + nanos;
+        if ((item.attempt() > 2 || parked.isEmpty()) && until - yieldNanos > 0) {
+          yieldNanos = until;
+        }
+        exhausted &= limit == null;
+      }
       park(item);
     }
 
@@ -386,7 +424,6 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
     @Override
     public void settled(PoolItem item) {
-      streak.settled(item);
       boolean last;
       synchronized (this) {
         items.remove(item);
@@ -422,8 +459,8 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
           waits.add("the store to hand out an item");
         } else if (exhausted) {
           waits.add(why == null ? "an idle item" : "capacity in the pool: " + why);
-        } else if (streak.delayNanos() > 0) {
-          waits.add("a job to succeed, before it takes items at full speed");
+        } else if (parked.size() >= MAX_PARKED) {
+          waits.add("one of " + parked.size() + " failing items to end, before it takes more");
         }
       }
       items.stream().limit(Problem.MAX_LISTED).forEach(item -> waits.add(item.waitingFor()));
