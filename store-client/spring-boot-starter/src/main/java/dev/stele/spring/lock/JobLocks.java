@@ -8,6 +8,7 @@ import dev.stele.client.Facts;
 import dev.stele.client.FencedLock;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Operation;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
@@ -25,6 +26,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import net.javacrumbs.shedlock.support.LockException;
 import org.springframework.util.ConcurrentLruCache;
 
@@ -121,13 +123,31 @@ final class JobLocks {
 
   /** Without this, a name that is never used again would keep its fact. */
   void deleteExpired() {
+    deleteExpired(prefix);
+  }
+
+  /** Namespaces share the kind's limit, and the one that has filled it may have stopped. */
+  void deleteExpiredOfAllNamespaces() {
+    deleteExpired();
+    ifPermitted(() -> deleteExpired(""));
+  }
+
+  private static void ifPermitted(Runnable cleanup) {
     try {
-      deleteExpiredAt(nowMillis());
+      cleanup.run();
+    } catch (ForbiddenException e) {
+      // The error of the refused lock names the remedy.
+    }
+  }
+
+  private void deleteExpired(String under) {
+    try {
+      deleteExpiredAt(under, nowMillis());
     } catch (LimitExceededException e) {
       if (!isFull(e)) {
         throw e;
       }
-      deleteExpiredWithoutClock();
+      deleteExpiredWithoutClock(under);
     }
   }
 
@@ -140,11 +160,12 @@ final class JobLocks {
    * There is no space for the clock's fact. The time of the latest change is not ahead of the
    * clock, but stands still in an idle store, so this also times the shortest locks itself.
    */
-  private void deleteExpiredWithoutClock() {
+  private void deleteExpiredWithoutClock(String under) {
     long revision = await(facts.get(clock)).info().revision();
-    deleteExpiredAt(await(facts.timeOf(revision)).time().map(Instant::toEpochMilli).orElse(0L));
+    deleteExpiredAt(
+        under, await(facts.timeOf(revision)).time().map(Instant::toEpochMilli).orElse(0L));
     delete(
-        list(lock -> true).stream()
+        list(under, lock -> true).stream()
             .map(fact -> Map.entry(parse(fact).forMillis(), fact))
             .sorted(Map.Entry.comparingByKey())
             .map(Map.Entry::getValue)
@@ -153,16 +174,16 @@ final class JobLocks {
             .toList());
   }
 
-  private void deleteExpiredAt(long nowMillis) {
-    delete(list(lock -> lock.isExpiredAt(nowMillis)));
+  private void deleteExpiredAt(String under, long nowMillis) {
+    delete(list(under, lock -> lock.isExpiredAt(nowMillis)));
   }
 
-  private List<Fact<String>> list(Predicate<JobLock> wanted) {
+  private List<Fact<String>> list(String under, Predicate<JobLock> wanted) {
     List<Fact<String>> found = new ArrayList<>();
     await(
         facts.forEach(
             KIND,
-            prefix,
+            under,
             ListOptions.defaults(),
             fact -> JobLock.of(fact).filter(wanted).ifPresent(lock -> found.add(fact))));
     return found;
@@ -170,6 +191,19 @@ final class JobLocks {
 
   /** Deletes those locks that have not changed. */
   private void delete(List<Fact<String>> locks) {
+    locks.stream()
+        .collect(Collectors.groupingBy(fact -> fact.key().name().split("/", 2)[0] + "/locks/"))
+        .forEach(
+            (under, group) -> {
+              if (under.equals(prefix)) {
+                deleteInBatches(group);
+              } else {
+                ifPermitted(() -> deleteInBatches(group));
+              }
+            });
+  }
+
+  private void deleteInBatches(List<Fact<String>> locks) {
     for (int from = 0; from < locks.size(); from += BATCH) {
       List<Fact<String>> batch = locks.subList(from, Math.min(locks.size(), from + BATCH));
       Compare[] conditions = batch.stream().map(JobLocks::unchanged).toArray(Compare[]::new);

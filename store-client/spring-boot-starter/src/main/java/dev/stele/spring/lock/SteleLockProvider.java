@@ -57,6 +57,10 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
   /** While a limit refuses locks, only a cleanup can let jobs run again. */
   static final Duration URGENT_CLEANUP_INTERVAL = Duration.ofSeconds(5);
 
+  private static final String FULL_REMEDY =
+      "; expired locks that this client may write are being deleted. If the error persists, raise"
+          + " the limit, or delete the unused locks of other namespaces under shedlock/";
+
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
   private static final Logger LOG = LoggerFactory.getLogger(SteleLockProvider.class);
 
@@ -114,7 +118,7 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
     if (!acquired) {
       return Optional.empty();
     }
-    cleanUpEvery(CLEANUP_INTERVAL);
+    cleanUpEvery(CLEANUP_INTERVAL, locks::deleteExpired);
     held.locked();
     return Optional.of(lock);
   }
@@ -128,21 +132,21 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
   private void noteFailure(RuntimeException failure) {
     restores.failed(failure);
     if (JobLocks.isFull(failure)) {
-      cleanUpEvery(URGENT_CLEANUP_INTERVAL);
+      cleanUpEvery(URGENT_CLEANUP_INTERVAL, locks::deleteExpiredOfAllNamespaces);
     }
   }
 
-  private void cleanUpEvery(Duration interval) {
+  private void cleanUpEvery(Duration interval, Runnable deletion) {
     long now = nanoTime.getAsLong();
     if (now - cleanedNanos >= interval.toNanos() && cleaning.compareAndSet(false, true)) {
       cleanedNanos = now;
-      background.execute(this::cleanUp);
+      background.execute(() -> cleanUp(deletion));
     }
   }
 
-  private void cleanUp() {
+  private void cleanUp(Runnable deletion) {
     try {
-      locks.deleteExpired();
+      deletion.run();
     } catch (RuntimeException e) {
       if (!isClosed()) {
         LOG.warn("cannot delete expired ShedLock locks, and will try again: {}", e.getMessage());
@@ -238,8 +242,8 @@ public final class SteleLockProvider implements ExtensibleLockProvider, Disposab
 
     LockException failure(String action, SteleException cause) {
       noteFailure(cause);
-      return new LockException(
-          "cannot " + action + " the lock " + key.text() + ": " + cause.getMessage(), cause);
+      String why = cause.getMessage() + (JobLocks.isFull(cause) ? FULL_REMEDY : "");
+      return new LockException("cannot " + action + " the lock " + key.text() + ": " + why, cause);
     }
   }
 }

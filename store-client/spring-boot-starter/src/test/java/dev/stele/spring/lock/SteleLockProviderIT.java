@@ -222,6 +222,27 @@ final class SteleLockProviderIT {
     }
   }
 
+  @Test
+  void expiredLocksOfAnotherNamespaceAreDeletedFromAFullKind() {
+    store.facts().put(Keys.kind("shedlock"), KindPolicy.json()).join();
+    FactKey<String> live = FactKey.of(JobLocks.KIND, namespace + "2/locks/live");
+    store.facts().put(live, new JobLock("a", JobLock.THIS_WRITE, JobLock.MAX_MILLIS).json()).join();
+    for (int i = 0; i < 3; i++) {
+      FactKey<String> old = FactKey.of(JobLocks.KIND, namespace + "2/locks/" + i);
+      store.facts().put(old, new JobLock("b", 1, 1).json()).join();
+    }
+    LockConfiguration next = new LockConfiguration(Instant.EPOCH, "next", DAY, ZERO);
+    store.facts().put(Keys.kind("shedlock"), KindPolicy.json().withMaxFacts(count(""))).join();
+    try {
+      assertThatThrownBy(() -> provider.lock(next)).hasMessageContaining("raise the limit");
+      eventually(() -> count(namespace + "2") == 1);
+      assertThat(store.facts().get(live).join().fact()).isPresent();
+      assertThat(provider.lock(next)).isPresent();
+    } finally {
+      store.facts().put(Keys.kind("shedlock"), KindPolicy.json()).join();
+    }
+  }
+
   private long count(String prefix) {
     return store
         .facts()
