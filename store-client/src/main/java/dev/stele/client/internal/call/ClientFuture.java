@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -43,6 +44,14 @@ public class ClientFuture<T> extends CompletableFuture<T> {
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
     return new ClientFuture<>();
+  }
+
+  /** The JDK's stage would turn into a plain future, whose waits run other work. */
+  @Override
+  public CompletionStage<T> minimalCompletionStage() {
+    CompletableFuture<Boolean> start = new Stage<>();
+    start.complete(true);
+    return start.thenCompose(ready -> this);
   }
 
   @Override
@@ -98,5 +107,23 @@ public class ClientFuture<T> extends CompletableFuture<T> {
       return cancelled;
     }
     return thrown.getCause() == null ? thrown : new CompletionException(thrown.getCause());
+  }
+
+  /** A stage that cannot be completed through the methods of {@link CompletionStage}. */
+  private static final class Stage<T> extends ClientFuture<T> {
+    @Override
+    public <U> CompletableFuture<U> newIncompleteFuture() {
+      return new Stage<>();
+    }
+
+    @Override
+    public CompletableFuture<T> toCompletableFuture() {
+      CompletableFuture<T> copy = new ClientFuture<>();
+      CompletableFuture<Boolean> unused =
+          handle(
+              (value, failure) ->
+                  failure == null ? copy.complete(value) : copy.completeExceptionally(failure));
+      return copy;
+    }
   }
 }

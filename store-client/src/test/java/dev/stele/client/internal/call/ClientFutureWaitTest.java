@@ -10,7 +10,11 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Calls;
 import dev.stele.client.internal.concurrent.BoundedWait;
+import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.Future;
@@ -132,6 +136,29 @@ final class ClientFutureWaitTest {
     awaitParked(worker.get(30, SECONDS));
     future.complete("done");
     assertThat(waiter.get(30, SECONDS)).isEqualTo("done");
+  }
+
+  @Test
+  void minimalStageLeadsToIndependentFuturesOfTheClient() {
+    CompletableFuture<String> future = new ClientFuture<>();
+    CompletionStage<String> stage = future.minimalCompletionStage();
+    CompletableFuture<Integer> length = stage.thenApply(String::length).toCompletableFuture();
+    assertThat(length).isInstanceOf(ClientFuture.class);
+    assertThat(stage.toCompletableFuture()).isInstanceOf(ClientFuture.class);
+    stage.toCompletableFuture().complete("other");
+    assertThat(length).isNotDone();
+    future.complete("ab");
+    assertThat(length).isCompletedWithValue(2);
+  }
+
+  @Test
+  void minimalStageFailsAsThatOfTheJdk() {
+    for (CompletableFuture<?> future : List.of(new CompletableFuture<>(), new ClientFuture<>())) {
+      future.cancel(true);
+      assertThatThrownBy(future.minimalCompletionStage().toCompletableFuture()::join)
+          .isInstanceOf(CompletionException.class)
+          .hasCauseInstanceOf(CancellationException.class);
+    }
   }
 
   @Test
