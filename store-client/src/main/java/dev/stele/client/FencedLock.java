@@ -41,8 +41,9 @@ import java.util.concurrent.locks.Lock;
  *
  * <p>Among one client's threads the order of waiters is exact; between clients, a waiter can be
  * overtaken while its request is in transit. A {@code tryLock} with no time left takes a free lock
- * ahead of the queue. If a grant's response never arrives, the lock is free after its TTL. A
- * client's first request also connects, so a short {@code tryLock} can throw while the JVM starts.
+ * ahead of the queue. A request that is delayed beyond the client's request timeout can still be
+ * granted. Nobody then owns the lock, and it is free after its TTL. A client's first request also
+ * connects, so a short {@code tryLock} can throw while the JVM starts.
  *
  * <p>Closing the client leaves held locks to expire, because their holders may still run; {@code
  * releaseOnClose} releases them. A thread that ends without unlocking keeps its lock until the
@@ -88,7 +89,8 @@ public interface FencedLock extends Lock {
   boolean tryLock();
 
   /**
-   * Waits for the lock for up to this time. A grant that arrives after the call is released.
+   * Waits for the lock for up to this time. A grant that arrives within the client's request
+   * timeout after that is released; a later one expires after the TTL.
    *
    * @return false only if another thread holds it
    * @throws UnavailableException if the store has not responded 0.4 s after that time, or 1 s after

@@ -35,9 +35,10 @@ public interface Leases {
    *
    * <p>The request leaves the queue if you cancel the future or a stage derived from it, if {@code
    * orTimeout} ends either, or if a thread is interrupted while it waits for either. If the lease
-   * was granted anyway, the client releases it immediately. After {@code get(timeout)} has timed
-   * out you can wait again; a lease that you do not collect within 5 s of its grant is released.
-   * The same holds for every request for a lease, a claim or a registration.
+   * was granted anyway, the client releases it, unless the request has timed out by then: that
+   * grant expires after its TTL. After {@code get(timeout)} has timed out you can wait again; a
+   * lease that you do not collect within 5 s of its grant is released. The same holds for every
+   * request for a lease, a claim or a registration.
    *
    * <p>Cancelling a stage that is derived from the future releases the lease, unless your code has
    * already received it. Your code receives it from {@code get} or {@code join}, in another branch,

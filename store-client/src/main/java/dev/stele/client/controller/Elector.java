@@ -57,7 +57,8 @@ public interface Elector extends AutoCloseable {
   /**
    * The state of an elector and its cause.
    *
-   * @param token the term's fencing token; empty unless it is leading or ending
+   * @param token the term's fencing token; empty unless it is leading or ending. It does not show
+   *     that the lease is held: only {@link ElectorState#LEADING} does
    * @param trouble the last failure, human-readable; empty if there was none since the last term
    *     began
    */
