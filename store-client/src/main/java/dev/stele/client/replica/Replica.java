@@ -37,6 +37,8 @@ public interface Replica extends AutoCloseable {
 
   /**
    * Waits for facts that differ from those of {@code known}. You may miss states in between.
+   * Programs wait here all the time, so this does not probe the node: the replica leaves a silent
+   * one after three {@linkplain ReplicaBuilder#progressEvery progress intervals}.
    *
    * @return the newest state; empty if nothing has changed within {@code atMost}, if the replica is
    *     closed, or if the thread is interrupted (its interrupt status stays set)

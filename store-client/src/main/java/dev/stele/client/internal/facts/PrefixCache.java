@@ -8,8 +8,8 @@ import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchEvent;
 import dev.stele.client.WatchInitial;
-import dev.stele.client.WatchListener;
 import dev.stele.client.WatchStatus;
+import dev.stele.client.internal.watch.Subscription.AwaitedListener;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.FactKind;
 import java.util.Arrays;
@@ -26,7 +26,7 @@ import java.util.TreeMap;
  *
  * @param <T> the type of the bodies
  */
-public final class PrefixCache<T> implements WatchListener {
+public final class PrefixCache<T> implements AwaitedListener {
   private final FactKind<T> kind;
   private final Listener<T> viewer;
   private SortedMap<FactKey<T>, Fact<T>> facts = empty();
@@ -81,6 +81,11 @@ public final class PrefixCache<T> implements WatchListener {
     }
   }
 
+  @Override
+  public boolean isAwaited() {
+    return viewer.isAwaited();
+  }
+
   private void announce(long revision) {
     viewer.onFacts(Collections.unmodifiableSortedMap(facts), revision);
   }
@@ -113,6 +118,11 @@ public final class PrefixCache<T> implements WatchListener {
 
     /** The store is temporarily unavailable. The watch reconnects automatically. */
     void onTrouble(Throwable cause);
+
+    /** See {@link AwaitedListener#isAwaited}. */
+    default boolean isAwaited() {
+      return false;
+    }
 
     /** The watch is up to date. */
     default void onLive() {}

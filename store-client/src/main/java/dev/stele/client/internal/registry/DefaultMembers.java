@@ -332,6 +332,11 @@ public final class DefaultMembers implements Members {
     }
 
     @Override
+    public boolean isAwaited() {
+      return !isDone();
+    }
+
+    @Override
     public void onTrouble(Throwable cause) {
       trouble = String.valueOf(cause.getMessage());
     }

@@ -8,6 +8,7 @@ import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.background.RunningCalls;
+import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.codec.FactCopies;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
@@ -45,6 +46,7 @@ final class DefaultInformer implements Informer {
   private final AtomicInteger listenerNumbers = new AtomicInteger();
   private final RunningCalls running;
   private final AtomicBoolean reindex = new AtomicBoolean();
+  private final CompletableFuture<Boolean> ended = new ClientFuture<>();
   private volatile @Nullable DefaultInformerView view;
 
   /** What listeners see: the view, once the {@link Startup} is over. */
@@ -130,7 +132,7 @@ final class DefaultInformer implements Informer {
 
   @Override
   public CompletableFuture<InformerView> atLeast(long revision) {
-    return waits.await(revision);
+    return replica.awaitedUntil(waits.await(revision));
   }
 
   @Override
@@ -154,8 +156,14 @@ final class DefaultInformer implements Informer {
     return new ReplicaStatus(state, below.refused(), trouble, below.passedOver());
   }
 
+  /** Makes the watch leave a silent node soon, for as long as this informer is open. */
+  void awaitedUntilClosed() {
+    CompletableFuture<?> unused = replica.awaitedUntil(ended);
+  }
+
   void endWaits() {
     stopped = true;
+    ended.complete(true);
     waits.close();
   }
 

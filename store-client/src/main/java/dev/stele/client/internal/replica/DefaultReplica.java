@@ -15,6 +15,7 @@ import dev.stele.client.replica.ReplicaView;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -73,8 +74,13 @@ final class DefaultReplica implements Replica {
   @Override
   public void awaitReady(Duration atMost) {
     long sinceNanos = time.nanoTime();
-    if (publisher.await(null, atMost).isEmpty() && !settleForFile(atMost)) {
-      throw nothingYet();
+    sync.callers.incrementAndGet();
+    try {
+      if (publisher.await(null, atMost).isEmpty() && !settleForFile(atMost)) {
+        throw nothingYet();
+      }
+    } finally {
+      sync.callers.decrementAndGet();
     }
     sync.startup.await(ApplicationCode.nanos(atMost) - (time.nanoTime() - sinceNanos));
   }
@@ -109,6 +115,14 @@ final class DefaultReplica implements Replica {
   /** Requests a progress notification, so that the view is known to be at the store's revision. */
   void requestProgress() {
     sync.requestProgress();
+  }
+
+  /** Makes the watch leave a silent node soon, until {@code wait} is done. Returns {@code wait}. */
+  <T> CompletableFuture<T> awaitedUntil(CompletableFuture<T> wait) {
+    sync.callers.incrementAndGet();
+    CompletableFuture<T> unused =
+        wait.whenComplete((result, failure) -> sync.callers.decrementAndGet());
+    return wait;
   }
 
   UnavailableException nothingYet() {

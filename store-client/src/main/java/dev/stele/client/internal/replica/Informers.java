@@ -55,12 +55,17 @@ public final class Informers implements AutoCloseable {
     return new DefaultInformerBuilder(this);
   }
 
-  /** Starts an informer of one key, which needs no permission for the keys that begin with it. */
+  /**
+   * Starts an informer of one key, which needs no permission for the keys that begin with it. It
+   * leaves a silent node as fast as a request does.
+   */
   public Informer ofKey(FactKey<?> key) {
     DefaultInformerBuilder builder = new DefaultInformerBuilder(this);
     // No prefix has a NUL, so this shares no replica with an informer of a prefix.
     builder.selected.put(key.text() + '\0', key.kind());
-    return builder.start(new Selection(Selector.key(key)));
+    DefaultInformer informer = builder.start(new Selection(Selector.key(key)));
+    informer.awaitedUntilClosed();
+    return informer;
   }
 
   /**
@@ -142,7 +147,7 @@ public final class Informers implements AutoCloseable {
       return start(Selection.ofPrefixes(selected.keySet()));
     }
 
-    private Informer start(Selection selection) {
+    private DefaultInformer start(Selection selection) {
       informers.replicas.checkOpen();
       DefaultInformer informer =
           new DefaultInformer(

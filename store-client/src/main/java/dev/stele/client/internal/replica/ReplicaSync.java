@@ -19,6 +19,7 @@ import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
 import dev.stele.client.internal.replica.ReplicaProblems.About;
 import dev.stele.client.internal.replica.SnapshotFiles.PublishedSnapshots;
+import dev.stele.client.internal.watch.Subscription.AwaitedListener;
 import dev.stele.client.internal.watch.Subscription.FreshnessListener;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.replica.ReplicaSource;
@@ -72,6 +73,9 @@ final class ReplicaSync {
 
   final TracedWrites traces = new TracedWrites();
   final Set<SkippedFacts> skipped = ConcurrentHashMap.newKeySet();
+
+  /** How many callers wait for the first state or for a revision. */
+  final AtomicInteger callers = new AtomicInteger();
 
   final Startup startup;
 
@@ -400,7 +404,7 @@ final class ReplicaSync {
    * state from a file is offered only after a node has started the watch from it. So readers never
    * go back to an older state, or to that of another cluster.
    */
-  static final class WatchApplier implements FreshnessListener {
+  static final class WatchApplier implements FreshnessListener, AwaitedListener {
     private final ReplicaContext context;
     private final ReplicaSync sync;
     private final boolean named;
@@ -437,6 +441,11 @@ final class ReplicaSync {
     /** The newest complete state; null before the first. Call this when the watch is over. */
     @Nullable DefaultReplicaView seen() {
       return seen;
+    }
+
+    @Override
+    public boolean isAwaited() {
+      return sync.callers.get() > 0;
     }
 
     @Override

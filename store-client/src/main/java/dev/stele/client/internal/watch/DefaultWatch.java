@@ -82,6 +82,10 @@ final class DefaultWatch implements Watch {
     return listener instanceof FreshnessListener;
   }
 
+  boolean isAwaited() {
+    return listener instanceof Subscription.AwaitedListener awaited && awaited.isAwaited();
+  }
+
   boolean acceptsOldState() {
     return listener instanceof FreshnessListener freshness && freshness.acceptsOldState();
   }

@@ -199,10 +199,17 @@ public final class Subscription {
 
   /** The time left until the watch times out; zero or less if it already has. */
   long nanosUntilTimeout(long nowNanos) {
-    boolean live = created && handle.state() == WatchState.LIVE;
     long limitNanos =
-        spec.progress().toNanos() * MISSED_NOTIFICATIONS + (live ? LATE_NANOS : START_NANOS);
+        spec.progress().toNanos() * MISSED_NOTIFICATIONS + (isLive() ? LATE_NANOS : START_NANOS);
     return (limitNanos << Math.min(silences, MAX_DOUBLINGS)) - (nowNanos - contactNanos);
+  }
+
+  boolean isLive() {
+    return created && handle.state() == WatchState.LIVE;
+  }
+
+  boolean isAwaited() {
+    return handle.isAwaited();
   }
 
   void wasSilent() {
@@ -582,6 +589,12 @@ public final class Subscription {
       }
       return reached;
     }
+  }
+
+  /** A listener that callers may wait for. While one does, its watch soon leaves a silent node. */
+  public interface AwaitedListener extends WatchListener {
+    /** Whether a caller waits now. Called on any thread, and must not block. */
+    boolean isAwaited();
   }
 
   /** A listener that is also notified of how fresh its state is. */

@@ -39,6 +39,9 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   /** Streams of one watch each, whose listener is too slow for its initial state. */
   private final Set<WatchConnection> dedicated = new LinkedHashSet<>();
 
+  /** How many streams were left for an unanswered probe since all watches were last live. */
+  int stalledProbes;
+
   /**
    * @param listeners runs the listeners of the watches
    */

@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One call to one node, with the watches that it carries. Runs entirely in the connection's
@@ -77,6 +78,10 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   private boolean wasFull;
   private boolean opened;
   private long startedNanos;
+  private long heardNanos;
+
+  /** The unanswered probe, unless the node has sent something else since. */
+  private @Nullable StreamProbe probe;
 
   /** When the stream was last known to be read: the process was running and had buffer space. */
   private long readingNanos;
@@ -90,6 +95,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   protected void start() {
     startedNanos = connection.scheduler().nanoTime();
     readingNanos = startedNanos;
+    heardNanos = startedNanos;
     super.start();
     pump();
     check(MIN_CHECK_NANOS);
@@ -158,7 +164,9 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   protected void received(WatchResponse message) {
     requested--;
     opened = true;
-    noticeGap(connection.scheduler().nanoTime());
+    heardNanos = connection.scheduler().nanoTime();
+    probe = null;
+    noticeGap(heardNanos);
     long bytes = (long) message.getSerializedSize() + OVERHEAD_BYTES;
     largeBytes = Math.max(bytes, largeBytes - largeBytes / FORGOTTEN_PART);
     if (message.getWatchId() == 0) {
@@ -256,7 +264,35 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     }
     wasFull = unconsumedBytes >= MAX_UNCONSUMED_BYTES;
     List.copyOf(byId.values()).forEach(watch -> watch.checkLag(now));
+    probeIfAwaited(now);
     checkSilence(now);
+  }
+
+  private void probeIfAwaited(long now) {
+    if (probe == null
+        && (opened || isReady())
+        && now - heardNanos >= StreamProbe.QUIET_NANOS
+        && byId.values().stream().anyMatch(Subscription::isAwaited)) {
+      probe = new StreamProbe(this, connection);
+      probe.send();
+    }
+  }
+
+  void probeEnded(StreamProbe ended) {
+    if (ended == probe) {
+      probe = null;
+      heardNanos = connection.scheduler().nanoTime();
+      if (byId.values().stream().allMatch(Subscription::isLive)) {
+        connection.stalledProbes = 0;
+      }
+    }
+  }
+
+  void probeStalled(StreamProbe stalled) {
+    if (stalled == probe && isCurrent()) {
+      connection.stalledProbes++;
+      silent("watch timed out: the node did not respond", Subscription.MIN_TIMEOUT_NANOS);
+    }
   }
 
   /** Frees buffer space for the other watches, starting with the largest backlog. */
