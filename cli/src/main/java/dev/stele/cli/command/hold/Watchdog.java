@@ -46,7 +46,7 @@ final class Watchdog implements AutoCloseable {
         read -r -t 1 -N 1 space
       done
       read -r code
-      exit "$code"
+      exit "${code:-137}"
       """;
 
   private final Path directory;
@@ -215,15 +215,32 @@ final class Watchdog implements AutoCloseable {
 
   private void killOrphans() throws IOException, InterruptedException {
     Path noted = directory.resolve(FIFO + PID);
-    String group = Files.exists(noted) ? Files.readString(noted).strip() : "";
+    String[] words = (Files.exists(noted) ? Files.readString(noted).strip() : "").split(" ", -1);
+    String group = words[0];
     if (!group.isEmpty()) {
       // On a terminal, the command has no group of its own.
-      ProcessHandle.of(Long.parseLong(group)).stream()
+      Stream<ProcessHandle> marked =
+          ProcessHandle.allProcesses()
+              .filter(it -> words.length == 3 && isMarked(it.pid(), words[1], words[2]));
+      Stream.concat(ProcessHandle.of(Long.parseLong(group)).stream(), marked)
           .flatMap(command -> Stream.concat(Stream.of(command), command.descendants()))
           .toList()
           .forEach(ProcessHandle::destroyForcibly);
       new ProcessBuilder("kill", "-KILL", "--", "-" + group).start().waitFor();
       Files.delete(noted);
+    }
+  }
+
+  /** Whether a process of this job has the marker that the script's set_markers gives. */
+  private static boolean isMarked(long pid, String job, String marker) {
+    Path process = Path.of("/proc", String.valueOf(pid));
+    try {
+      return Files.readString(process.resolve("stat"), StandardCharsets.ISO_8859_1)
+              .matches("(?s).*\\) . \\d+ " + job + " [^)]*")
+          && Files.readString(process.resolve("limits"))
+              .matches("(?s).*file locks +9(%1$s\\d{7}|\\d{7}%1$s) .*".formatted(marker));
+    } catch (IOException gone) {
+      return false;
     }
   }
 

@@ -12,15 +12,15 @@
 # Deadlines are moments and not durations: a line may lie in the pipe while everybody is stopped, and must not promise
 # more when it is read than when it was written. The command gets SIGTERM at TERM_MS before the deadline, SIGKILL at it. The
 # exit code is the command's. FIFO.overdue is there when the deadline, or its coming near, ended it; FIFO.pid holds the group's
-# number as long as this has not seen to its end.
+# number (on a terminal: the command's pid, its job and its marker) as long as this has not seen to its end.
 #
 # Programs leave the group (timeout, a shell with job control) and change the user (sudo). So who is to be ended is found by
 # session and parent, and another user's processes are ended by 'sudo -n kill'. Where that is not allowed, sudo still passes
 # SIGTERM on. A command that ends by itself may leave daemons: then only what is still in its group is ended.
 #
 # If this starts with a controlling terminal, the command stays in the caller's job instead, as under flock: only that process
-# group may read the terminal. This script then moves to its own session, and finds the command's processes by parent and by a
-# variable that they inherit. A witness stays in the job, and reports the job's signals and the command's exit code.
+# group may read the terminal. This script then moves to its own session, and finds the command's processes by parent and by
+# markers that they inherit. A witness stays in the job, and reports the job's signals and the command's exit code.
 set -u
 ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] >= 401)) || {
   echo "stele: running a command under a lease requires bash 4.1 or newer, but $BASH is $BASH_VERSION" >&2
@@ -31,6 +31,7 @@ fifo=$1 term_ms=$2 grace_ms=$3
 shift 3
 signals=(HUP INT QUIT TERM USR1 USR2 ALRM WINCH)
 witness='' session='' exited='' whom=group
+printf -v marker %07d $$
 # Handled, not ignored: what is ignored would be ignored by the command too.
 trap : "${signals[@]}"
 
@@ -70,8 +71,19 @@ warn_of_others() {
       "not killed. Use 'sudo stele …' instead, or allow this user to run 'sudo -n kill'." >&"$errors"
 }
 
+# 'env -i' and a new process title remove a variable, so the limit on file locks, which Linux ignores, is a marker too. It is 9,
+# the pid of the outermost watchdog and that of the innermost.
+set_markers() {
+  local outer
+  outer=$(ulimit -S -x)
+  [[ $outer == 9?????????????? ]] || outer=9$marker
+  ulimit -S -x "${outer:0:8}$marker"
+  export "STELE_HOLD_$$=1"
+}
 has_marker() {
-  local variable
+  local variable limits=''
+  read -r -d '' limits <"/proc/$1/limits"
+  [[ ! $limits =~ file\ locks\ +9(${marker}[0-9]{7}|[0-9]{7}$marker)\  ]] || return 0
   while IFS= read -r -d '' variable; do
     [[ $variable != "STELE_HOLD_$$=1" ]] || return 0
   done <"/proc/$1/environ"
@@ -200,7 +212,7 @@ run_in_job() {
   echo "runner $BASHPID" >&"$reports"
   (
     [[ ${LISTEN_PID:-} != command ]] || LISTEN_PID=$BASHPID
-    export "STELE_HOLD_$$=1"
+    set_markers
     echo "pid $BASHPID" >&"$reports"
     exec 2>&"$errors" {errors}>&- {reports}>&-
     [[ -e $1 ]] || type -P -- "$1" >/dev/null || { echo "stele: $1: command not found" >&2 && exit 127; }
@@ -289,7 +301,7 @@ else
 fi
 # The shell's own words about what it kills are for nobody.
 exec 2>/dev/null
-echo "$child" >"$fifo.pid"
+echo "$child${witness:+ $job $marker}" >"$fifo.pid"
 now
 told=0 end_at=0 lead=0 look_at=$((now + 1000))
 while alive; do

@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,6 +31,9 @@ final class TerminalIT {
   @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(1).build();
   private static final Duration MAX_WAIT = Duration.ofSeconds(90);
   private static final String CTRL_C = "\003";
+
+  /** Leaves a process that has neither its parent nor its environment. */
+  private static final String ORPHAN = "(trap '' HUP; env -i sleep 600 & echo $! >orphan)\n";
 
   /** Counts its interrupts until it reads a line from the terminal. */
   private static final String PROMPT =
@@ -55,7 +59,7 @@ final class TerminalIT {
   void aLockedCommandPromptsAndGetsCtrlCOnce() throws Exception {
     Files.writeString(
         directory.resolve("job"),
-        "(trap '' HUP; sleep 600 & echo $! >orphan)\n" + PROMPT + "exit 7");
+        ORPHAN + PROMPT + "exit 7");
     start("trap : INT; $STELE lock prompts --timeout 60s -- bash job; echo \"code $?\"");
     answer("prompt", CTRL_C);
     answer("interrupt 1", "secret\n");
@@ -74,13 +78,43 @@ final class TerminalIT {
   void theCommandDiesWithItsHolderButTheScriptDoesNot() throws Exception {
     Files.writeString(
         directory.resolve("job"),
-        "trap '' TERM HUP; (sleep 600 & echo $! >orphan); echo $$ >command; echo running; sleep 600");
+        ORPHAN + "trap '' TERM HUP; echo $$ >command; echo running; sleep 600");
     start("$STELE lock dies --timeout 60s -- bash job & read; kill -9 $!; read; echo survived");
     answer("running", "\n");
     awaitEndOf("command");
     awaitEndOf("orphan");
     answer("running", "\n");
     assertThat(screenAtEnd()).contains("survived");
+  }
+
+  @Test
+  void orphansDieWithTheWatchdogButAPipelineDoesNot() throws Exception {
+    Files.writeString(
+        directory.resolve("job"),
+        ORPHAN + "echo running; read; name=${!STELE_HOLD_*}; kill -9 ${name##*_}; sleep 600");
+    start("$STELE lock guard --timeout 60s -- bash job | (cat; echo survived)");
+    await().atMost(MAX_WAIT).until(this::watchdogRuns);
+    answer("running", "\n");
+    assertThat(screenAtEnd()).contains("survived");
+    awaitEndOf("orphan");
+  }
+
+  private boolean watchdogRuns() throws IOException {
+    try (Stream<Path> files = Files.walk(directory)) {
+      return files.anyMatch(file -> file.endsWith("pipe.pid") && file.toFile().length() > 0);
+    }
+  }
+
+  @Test
+  void killingTheWholeJobEndsOrphansWithoutAShellError() throws Exception {
+    Files.writeString(
+        directory.resolve("job"), "(trap '' HUP; set -m; env -i sleep 600 & echo $! >orphan); echo running; sleep 600");
+    start("mkfifo errors; (cat errors; echo closed) & set -m; $STELE lock all --timeout 60s -- bash job 2>errors </dev/null &"
+        + " read; kill -9 -- -$!; read");
+    answer("running", "\n");
+    awaitEndOf("orphan");
+    answer("closed", "\n");
+    assertThat(screenAtEnd()).doesNotContain("numeric argument");
   }
 
   @Test
@@ -112,6 +146,7 @@ final class TerminalIT {
     builder.environment().put("STELE", Path.of("..", "stele").toAbsolutePath().toString());
     builder.environment().put("STELE_ENDPOINTS", STORE.endpoints());
     builder.environment().put("STELE_NO_BUILD", "1");
+    builder.environment().put("STELE_JAVA_OPTS", "-Djava.io.tmpdir=" + directory);
     builder.environment().remove("VISUAL");
     terminal = builder.start();
   }
