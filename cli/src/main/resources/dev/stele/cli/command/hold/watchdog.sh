@@ -45,6 +45,10 @@ note_overdue() {
   [[ -d ${fifo%/*} ]] || mkdir -m 700 "${fifo%/*}"
   : >"$fifo.overdue"
 }
+clean_up() {
+  rm -f "$fifo" "$fifo.pid" "$fifo.overdue"
+  rmdir "$(dirname "$fifo")"
+}
 signal_group() {
   local pid
   if [[ -z $witness ]]; then
@@ -354,8 +358,7 @@ while alive; do
     # Nobody writes any more: the holder is dead, and cleans nothing up.
     whom=all
     finish
-    rm -f "$fifo" "$fifo.pid" "$fifo.overdue"
-    rmdir "$(dirname "$fifo")"
+    clean_up
     break
   fi
 done
@@ -370,6 +373,15 @@ else
   kill -s CONT "$runner" "$witness"
   while [[ -z $exited ]] && read_report; do :; done
   code=${exited:-137}
+  # A signal to the whole job ends the command before the holder can ask for that. It did not end by itself.
+  if [[ $whom != all ]] && { [[ -z $exited ]] || job_got TERM || job_got INT; }; then
+    whom=all
+    finish
+    [[ -n $exited ]] || sleep 0.5
+    while read -t 0 <&"$lines"; do
+      read -r _ <&"$lines" || { clean_up; break; }
+    done
+  fi
 fi
 [[ ! -e $fifo.pid ]] || : >"$fifo.pid"
 exit "$code"

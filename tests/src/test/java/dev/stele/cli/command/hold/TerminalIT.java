@@ -35,6 +35,8 @@ final class TerminalIT {
   /** Leaves a process that has neither its parent nor its environment. */
   private static final String ORPHAN = "(trap '' HUP; env -i sleep 600 & echo $! >orphan)\n";
 
+  private static final String OUTSIDE_JOB = ORPHAN.replace("env -i", "set -m; env -i");
+
   /** Counts its interrupts until it reads a line from the terminal. */
   private static final String PROMPT =
       """
@@ -57,9 +59,7 @@ final class TerminalIT {
 
   @Test
   void aLockedCommandPromptsAndGetsCtrlCOnce() throws Exception {
-    Files.writeString(
-        directory.resolve("job"),
-        ORPHAN + PROMPT + "exit 7");
+    Files.writeString(directory.resolve("job"), ORPHAN + PROMPT + "exit 7");
     start("trap : INT; $STELE lock prompts --timeout 60s -- bash job; echo \"code $?\"");
     answer("prompt", CTRL_C);
     answer("interrupt 1", "secret\n");
@@ -69,9 +69,11 @@ final class TerminalIT {
 
   @Test
   void ctrlCAlsoStopsTheCallingScript() throws Exception {
-    start("$STELE lock stops --timeout 60s -- sh -c 'echo running; exec sleep 90'; echo continued");
+    Files.writeString(directory.resolve("job"), OUTSIDE_JOB + "echo running; exec sleep 90");
+    start("$STELE lock stops --timeout 60s -- bash job; echo continued");
     answer("running", CTRL_C);
     assertThat(screenAtEnd()).doesNotContain("continued");
+    awaitEndOf("orphan");
   }
 
   @Test
@@ -107,10 +109,10 @@ final class TerminalIT {
 
   @Test
   void killingTheWholeJobEndsOrphansWithoutAShellError() throws Exception {
-    Files.writeString(
-        directory.resolve("job"), "(trap '' HUP; set -m; env -i sleep 600 & echo $! >orphan); echo running; sleep 600");
-    start("mkfifo errors; (cat errors; echo closed) & set -m; $STELE lock all --timeout 60s -- bash job 2>errors </dev/null &"
-        + " read; kill -9 -- -$!; read");
+    Files.writeString(directory.resolve("job"), OUTSIDE_JOB + "echo running; sleep 600");
+    start(
+        "mkfifo errors; (cat errors; echo closed) & set -m; $STELE lock all --timeout 60s -- bash job 2>errors </dev/null &"
+            + " read; kill -9 -- -$!; read");
     answer("running", "\n");
     awaitEndOf("orphan");
     answer("closed", "\n");
