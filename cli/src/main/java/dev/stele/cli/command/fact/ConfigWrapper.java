@@ -6,10 +6,12 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Tells a config's wrapper from a JSON document that only has some of its field names. */
@@ -18,6 +20,19 @@ final class ConfigWrapper {
       Set.of("contentType", "content_type", "document", "sha256");
   private static final String INSTEAD =
       "; to store it as the document, pipe it to 'stele put KEY -'";
+
+  private static final Pattern TEXT_TYPE =
+      Pattern.compile("(?i)text/.*|.*(json|ya?ml|xml|toml|properties|script).*");
+
+  /** Padded, or too long and varied for a name or a hex digest. */
+  private static final Pattern ENCODED = Pattern.compile(".*=|(?=.*[A-Z])(?=.*[a-z]).{64,}");
+
+  /** That a file is a wrapper. */
+  private enum Evidence {
+    NONE,
+    LIKELY,
+    CLEAR
+  }
 
   private ConfigWrapper() {}
 
@@ -30,10 +45,11 @@ final class ConfigWrapper {
     boolean hasType = json.has("contentType") || json.has("content_type");
     if (json.properties().stream().allMatch(field -> FIELDS.contains(field.getKey()))) {
       boolean isDeclared = hasType && option.equals("--json");
+      Evidence evidence = isDeclared ? Evidence.CLEAR : evidence(json, hasType);
       try {
-        if (isDeclared || hasEncodedDocument(json, hasType)) {
+        if (evidence != Evidence.NONE) {
           byte[] body = BodyFormat.encode(FactValues.CONFIG, Json.write(json));
-          if (!hasType) {
+          if (evidence == Evidence.LIKELY) {
             warning.accept(option + " is read as a config's wrapper" + INSTEAD);
           }
           return Optional.of(body);
@@ -50,23 +66,31 @@ final class ConfigWrapper {
     return Optional.empty();
   }
 
-  /** Many words are valid base64, so that alone is no evidence. */
-  private static boolean hasEncodedDocument(JsonNode json, boolean hasType) {
-    String given = json.path("document").textValue();
-    byte[] document = decode(given).orElse(null);
-    if (document == null) {
-      return false;
+  /** Many words, paths and ids are valid base64, so that alone is no evidence. */
+  private static Evidence evidence(JsonNode json, boolean hasType) {
+    String given = json.path("document").asText();
+    byte[] document = decode(json.path("document").textValue()).orElse(null);
+    byte[] digest = decode(json.path("sha256").asText()).orElse(null);
+    if (document == null || digest == null || (digest.length != 0 && digest.length != 32)) {
+      return Evidence.NONE;
+    }
+    if (Arrays.equals(digest, KeyState.sha256(document))) {
+      return Evidence.CLEAR;
     }
     String type = json.path(json.has("contentType") ? "contentType" : "content_type").asText();
-    boolean isAsPrinted = hasType && json.has("sha256");
     boolean isCanonical = Base64.getEncoder().encodeToString(document).equals(given);
+    boolean isAsPrinted = isCanonical && hasType && "".equals(json.path("sha256").textValue());
+    boolean fitsText = type.isEmpty() || TEXT_TYPE.matcher(type).matches();
     boolean isText =
         FactValues.text(document).filter(it -> it.matches("[\\P{C}\\s\ufeff]+")).isPresent();
-    boolean isChecked =
-        decode(json.path("sha256").textValue()).filter(sum -> sum.length == 32).isPresent();
-    return isChecked
-        || (isText && (isCanonical || type.contains("/")))
-        || (isCanonical && (isAsPrinted || type.contains("/")));
+    // A short word may decode to text by chance.
+    if (isText && (given.endsWith("=") || given.length() >= 12 || isAsPrinted)) {
+      return hasType && fitsText && digest.length == 0 ? Evidence.CLEAR : Evidence.LIKELY;
+    }
+    boolean isBinary = hasType && isCanonical && ENCODED.matcher(given).matches();
+    return isAsPrinted || isBinary || (isText && fitsText && isCanonical && digest.length == 0)
+        ? Evidence.LIKELY
+        : Evidence.NONE;
   }
 
   /** Protobuf's JSON takes both alphabets. */

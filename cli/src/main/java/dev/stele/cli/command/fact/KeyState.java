@@ -50,7 +50,7 @@ final class KeyState {
     return new KeyState(event.fact(), event.revision(), event.by(), event.timeMillis());
   }
 
-  private static byte[] sha256(byte[] body) {
+  static byte[] sha256(byte[] body) {
     try {
       return MessageDigest.getInstance("SHA-256").digest(body);
     } catch (NoSuchAlgorithmException e) {

@@ -94,6 +94,7 @@ public final class PutCommand extends StoreCommand {
   private @Nullable LeaseRef lease;
 
   private byte[] bytes = new byte[0];
+  private @Nullable String wrapperWarning;
 
   /** Where the body comes from. */
   static final class Body {
@@ -207,9 +208,14 @@ public final class PutCommand extends StoreCommand {
     Optional<byte[]> wrapper =
         BodyFormat.kindOf(stored).equals(FactValues.CONFIG)
             ? FactValues.json(given)
-                .flatMap(json -> ConfigWrapper.body(json, option, this::warnInText))
+                .flatMap(json -> ConfigWrapper.body(json, option, this::warnOfWrapper))
             : Optional.empty();
     return wrapper.orElseGet(() -> FactValues.toBody(stored, given, option, file));
+  }
+
+  private void warnOfWrapper(String warning) {
+    warnInText(warning);
+    wrapperWarning = warning;
   }
 
   /**
@@ -250,14 +256,15 @@ public final class PutCommand extends StoreCommand {
     if (body.replicas != null && written.version() > 1) {
       warnOfReset(client, written.revision() - 1);
     }
-    return show(
-        access.report(
-            terminal(),
-            Json.object()
-                .put("revision", written.revision())
-                .put("key", key)
-                .put("duplicate", written.duplicate())),
-        "revision " + written.revision());
+    ObjectNode result =
+        Json.object()
+            .put("revision", written.revision())
+            .put("key", key)
+            .put("duplicate", written.duplicate());
+    if (wrapperWarning != null) {
+      result.putArray("warnings").add(wrapperWarning);
+    }
+    return show(access.report(terminal(), result), "revision " + written.revision());
   }
 
   /** Reads what the put has replaced. A read before the put could miss another write. */

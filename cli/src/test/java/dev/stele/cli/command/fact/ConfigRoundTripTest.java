@@ -8,13 +8,17 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.IntNode;
 import com.fasterxml.jackson.databind.node.NullNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
 import dev.stele.server.api.text.Values;
+import java.util.ArrayList;
+import java.util.List;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
+import net.jqwik.api.Combinators;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -45,6 +49,33 @@ final class ConfigRoundTripTest {
     assertThat(roundTrip(BodyFormat.decode("config", body))).isEqualTo(document);
   }
 
+  @Property(tries = 2_000)
+  void aRecordThatNamesADocumentIsNeverUnwrappedSilently(@ForAll("records") JsonNode file) {
+    List<String> warnings = new ArrayList<>();
+    boolean isUnwrapped = ConfigWrapper.body(file, "--file", warnings::add).isPresent();
+    assertThat(warnings).hasSize(1);
+    if (isUnwrapped) {
+      // Only a short name that happens to encode text.
+      assertThat(file.has("sha256")).isFalse();
+      assertThat(FactValues.text(roundTrip(file))).isPresent();
+    }
+  }
+
+  @Provide
+  Arbitrary<JsonNode> records() {
+    return Combinators.combine(
+            Arbitraries.of("application/pdf", "text/html", "application/octet-stream"),
+            Arbitraries.oneOf(
+                Arbitraries.of("contract", "docs/welcome", "invoice1", "ab".repeat(32)),
+                Arbitraries.strings().alpha().numeric().withChars("/-_").ofMaxLength(11)),
+            Arbitraries.of("", "ab".repeat(32), "A".repeat(43) + "="))
+        .as(
+            (type, name, digest) -> {
+              ObjectNode file = Json.object().put("contentType", type).put("document", name);
+              return digest.isEmpty() ? file : file.put("sha256", digest);
+            });
+  }
+
   @Example
   void aWrapperMayOmitItsEmptyFields() {
     assertThat(roundTrip(Json.object().put("document", "aGk="))).asString(UTF_8).isEqualTo("hi");
@@ -54,7 +85,15 @@ final class ConfigRoundTripTest {
   Arbitrary<JsonNode> documents() {
     Arbitrary<JsonNode> scalars =
         Arbitraries.oneOf(
-            Arbitraries.of("", "test", "readme", "a b", "index.html", "text/html")
+            Arbitraries.of(
+                    "",
+                    "test",
+                    "contract",
+                    "docs/welcome",
+                    "readme",
+                    "a b",
+                    "index.html",
+                    "text/html")
                 .map(TextNode::valueOf),
             Arbitraries.integers().map(IntNode::valueOf),
             Arbitraries.<JsonNode>of(NullNode.getInstance(), BooleanNode.TRUE));
@@ -70,13 +109,9 @@ final class ConfigRoundTripTest {
         values.list().ofMaxSize(2).map(items -> Json.array(items, item -> item)));
   }
 
-  /** Valid base64 with a media type, or with both other fields. */
+  /** As 'get' prints it: only that has an empty digest. */
   private static boolean isWrapper(JsonNode json) {
-    JsonNode type = json.path(json.has("contentType") ? "contentType" : "content_type");
-    return json.path("document").isTextual()
-        && json.get("document").textValue().matches("|test")
-        && !json.has("base64")
-        && !json.has("port")
-        && (type.asText().contains("/") || (!type.isMissingNode() && json.has("sha256")));
+    return "".equals(json.path("sha256").textValue())
+        && (json.has("contentType") || json.has("content_type"));
   }
 }
