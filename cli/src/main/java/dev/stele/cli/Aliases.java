@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 
 /** The usual words for commands. */
 public final class Aliases {
@@ -28,6 +33,16 @@ public final class Aliases {
     List<String> all = new ArrayList<>(command);
     all.addAll(at == 0 ? List.of(args).subList(1, args.length) : List.of("--help"));
     return all.toArray(new String[0]);
+  }
+
+  /** The help of {@code lock} is that of {@code lease hold}, except that the TTL is optional. */
+  static void adjustHelp(CommandLine root, String... args) {
+    if (String.join(" ", args).matches("help lock|lock( (?!-- )\\S+)* (-h|--help)( .*)?")) {
+      CommandLine lease = requireNonNull(root.getSubcommands().get("lease"));
+      CommandSpec hold = requireNonNull(lease.getSubcommands().get("hold")).getCommandSpec();
+      OptionSpec ttl = hold.findOption("--ttl");
+      hold.remove(ttl).addOption(ttl.toBuilder().required(false).build());
+    }
   }
 
   /** Other tools' locks wait, and need no TTL. */

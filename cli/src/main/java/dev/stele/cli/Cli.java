@@ -109,6 +109,7 @@ public final class Cli {
   /** The same, always with picocli. */
   static int runParsed(Terminal terminal, String[] args) {
     CommandLine parser = parser(terminal, args);
+    Aliases.adjustHelp(parser, args);
     ErrorReport errors = errors(terminal, args);
     try {
       ProgramArguments.check(terminal, parser, args);

@@ -133,6 +133,7 @@ public final class CommandRunner {
   private static void attach(Terminal terminal, CommandLine command) {
     if (command.getCommand() instanceof CliCommand own) {
       own.attach(terminal);
+      StrictOption.addTo(command);
     }
     // picocli does this only for commands that the root's annotation lists.
     CommandSpec spec = command.getCommandSpec();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Results;
 import dev.stele.cli.output.Secrets;
 import dev.stele.client.StoreClient;
@@ -94,7 +95,7 @@ public record Terminal(
 
   /** Whether standard output is a terminal, as the launcher has found. */
   public boolean showsOutput() {
-    return Boolean.getBoolean("stele.output-is-terminal");
+    return Printable.isForTerminal();
   }
 
   /** Prepares a program of the user's, in this directory and environment. */

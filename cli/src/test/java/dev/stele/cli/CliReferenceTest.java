@@ -52,6 +52,13 @@ final class CliReferenceTest {
             .map(CliReferenceTest::row)
             .collect(groupingBy(Function.identity(), TreeMap::new, counting()));
     common.values().removeIf(count -> count < COMMON);
+    // A name has one common meaning: its most frequent.
+    Map<String, Long> all = Map.copyOf(common);
+    all.forEach(
+        (row, count) -> {
+          String name = row.substring(0, row.indexOf("` |") + 1);
+          common.entrySet().removeIf(it -> it.getKey().startsWith(name) && it.getValue() < count);
+        });
     String usual =
         commands.stream()
             .collect(groupingBy(command -> shared(command, common), TreeMap::new, counting()))

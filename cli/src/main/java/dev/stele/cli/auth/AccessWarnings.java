@@ -17,7 +17,8 @@ public final class AccessWarnings {
 
   @Option(
       names = "--strict",
-      description = "Fail and change nothing if there is a warning about access.")
+      description =
+          "Fail and change nothing if there is a warning about access. A denial still exits with 1.")
   private boolean strict;
 
   private final Set<String> warnings = new LinkedHashSet<>();

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.StrictOption;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.error.ForbiddenException;
@@ -17,22 +16,17 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 
 /** {@code stele cluster health}. */
 @Command(
     name = "health",
     header = "Check that each endpoint can reach a quorum.",
     description =
-        "Sends a linearizable read to each endpoint. Exits with code 0 if all serve it, 1 if only some do, and 3 if none does. 'stele doctor' checks all nodes and their alarms.",
+        "Sends a linearizable read to each endpoint. Exits with code 0 if all serve it, 1 if only some do, and 3 if none does. No role is needed. 'stele doctor' checks all nodes and their alarms.",
     footer = "  stele cluster health")
 public final class HealthCommand extends DiagnosticCommand {
   private static final GetRequest PROBE =
       GetRequest.newBuilder().setKey(ByteString.copyFromUtf8("config/health")).build();
-
-  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
-  @Mixin
-  private StrictOption strict = new StrictOption();
 
   @Override
   int run(Nodes nodes) {

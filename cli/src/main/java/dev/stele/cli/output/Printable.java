@@ -2,6 +2,7 @@
 package dev.stele.cli.output;
 
 import java.util.HexFormat;
+import java.util.Locale;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
@@ -16,7 +17,13 @@ public final class Printable {
 
   /** The same text with control characters and direction marks as {@code \}{@code u001b}. */
   public static String of(String text) {
-    return escape(text, Printable::isControl);
+    StringBuilder shown = new StringBuilder(text.length());
+    for (int point : text.codePoints().toArray()) {
+      boolean isHidden = isControl(point);
+      shown.append(
+          isHidden ? String.format(Locale.ROOT, "\\u%04x", point) : Character.toString(point));
+    }
+    return shown.toString();
   }
 
   /** The same for a document, which keeps its line breaks and tabs. */
@@ -24,8 +31,22 @@ public final class Printable {
     return escape(text, point -> point != '\n' && point != '\t' && isControl(point));
   }
 
-  /** The same for a name, in which unusual spaces and those at its ends are escaped too. */
+  /** Whether standard output is a terminal, as the launcher has found. */
+  public static boolean isForTerminal() {
+    return Boolean.getBoolean("stele.output-is-terminal");
+  }
+
+  /** As {@link #name}. On a terminal, a backslash that would look like an escape is escaped too. */
+  public static String key(String text) {
+    return name(
+        isForTerminal() ? text.replaceAll("\\\\(?=u\\p{XDigit}{4})", "$0" + "u005c") : text);
+  }
+
+  /** As {@link #of}. On a terminal, unusual spaces and those at the ends are escaped too. */
   public static String name(String text) {
+    if (!isForTerminal()) {
+      return of(text);
+    }
     String shown =
         escape(text, point -> isControl(point) || (point != ' ' && Character.isSpaceChar(point)));
     int start = shown.length() - shown.stripLeading().length();
@@ -38,8 +59,7 @@ public final class Printable {
     int type = Character.getType(point);
     return Character.isISOControl(point)
         || type == Character.FORMAT
-        || type == Character.LINE_SEPARATOR
-        || type == Character.PARAGRAPH_SEPARATOR;
+        || type == Character.LINE_SEPARATOR;
   }
 
   /** The escapes are also valid in a JSON string. */

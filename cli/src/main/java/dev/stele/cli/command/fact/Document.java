@@ -21,21 +21,34 @@ import org.yaml.snakeyaml.nodes.Node;
 import org.yaml.snakeyaml.nodes.NodeTuple;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
+import org.yaml.snakeyaml.nodes.Tag;
 
 /**
  * The fields of a value in JSON, YAML or Java properties.
  *
- * @param isTyped whether numbers and booleans differ from strings, as they do only in JSON
+ * @param mayBeProse whether it is only guessed to be YAML, as any line with a colon can be
  */
-record Document(JsonNode fields, boolean isTyped) {
+record Document(JsonNode fields, boolean mayBeProse) {
   /** Aliases let a short YAML document stand for a huge or endless tree. */
   private static final int MAX_NODES = 1_000_000;
 
   private static final int MAX_DEPTH = 100;
 
-  /** Without quotes, which .env, INI and TOML files would not keep as part of the value. */
+  /**
+   * Without quotes or a comment, which .env, INI and TOML files would not keep as part of the
+   * value.
+   */
   private static final Pattern PROPERTY =
-      Pattern.compile("\\s*([#!].*|[\\w.\\[\\]-]+\\s*=[^\"']*)?");
+      Pattern.compile("\\s*([#!].*|[\\w.\\[\\]-]+\\s*=(?!.*\\s[#;])[^\"']*)?");
+
+  /** A text that may also stand for a boolean, null or a number. */
+  static final class Untyped extends TextNode {
+    private static final long serialVersionUID = 1;
+
+    Untyped(String text) {
+      super(text);
+    }
+  }
 
   enum Format {
     JSON,
@@ -69,13 +82,14 @@ record Document(JsonNode fields, boolean isTyped) {
     if (json.isPresent()) {
       boolean isDamaged =
           FactValues.isMessage(fact.key().text()) && BodyFields.isWrapped(json.get());
-      return json.filter(any -> !isDamaged).map(fields -> new Document(fields, true));
+      return json.filter(any -> !isDamaged).map(fields -> new Document(fields, false));
     }
     Format format = Format.of(fact);
-    return FactValues.text(value)
-        .map(text -> text.replaceFirst("^\ufeff", ""))
-        .flatMap(text -> parse(text, format == Format.UNKNOWN ? guess(text) : format))
-        .map(fields -> new Document(fields, false));
+    String text = FactValues.text(value).orElse("").replaceFirst("^\ufeff", "");
+    Format used = format == Format.UNKNOWN ? guess(text) : format;
+    return parse(text, used)
+        .filter(fields -> !fields.isEmpty())
+        .map(fields -> new Document(fields, used != format && used == Format.YAML));
   }
 
   private static Format guess(String text) {
@@ -105,7 +119,8 @@ record Document(JsonNode fields, boolean isTyped) {
     Properties read = new Properties();
     read.load(new StringReader(text));
     ObjectNode fields = Json.object();
-    read.stringPropertyNames().forEach(name -> fields.put(name, read.getProperty(name).strip()));
+    read.stringPropertyNames()
+        .forEach(name -> fields.set(name, new Untyped(read.getProperty(name).strip())));
     return fields;
   }
 
@@ -135,8 +150,10 @@ record Document(JsonNode fields, boolean isTyped) {
       }
       return fields;
     }
-    return node instanceof SequenceNode items
-        ? Json.array(items.getValue(), item -> tree(item, depth + 1, count))
-        : TextNode.valueOf(((ScalarNode) node).getValue());
+    if (node instanceof SequenceNode items) {
+      return Json.array(items.getValue(), item -> tree(item, depth + 1, count));
+    }
+    String text = ((ScalarNode) node).getValue();
+    return node.getTag().equals(Tag.STR) ? TextNode.valueOf(text) : new Untyped(text);
   }
 }

@@ -124,7 +124,7 @@ final class FactValues {
   }
 
   static CliException notFound(String key) {
-    return new CliException(Reason.NOT_FOUND, Printable.name(key) + " does not exist", "key")
+    return new CliException(Reason.NOT_FOUND, Printable.key(key) + " does not exist", "key")
         .withAdvice("Nothing was changed. 'stele put KEY VALUE' creates a fact.");
   }
 }

@@ -71,9 +71,25 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
     return !find(value.fields(), path).isMissingNode();
   }
 
+  /** Whether the value has the field or surely lacks it. A list's items or prose may mention it. */
+  boolean canJudge(Document value) {
+    if (hasField(value)) {
+      return true;
+    }
+    JsonNode node = value.fields();
+    for (String name : path.split("\\.", -1)) {
+      if (node.isArray() && !node.isEmpty() && !name.matches("\\d{1,9}")) {
+        return false;
+      }
+      node = child(node, name);
+    }
+    return value.fields().isContainerNode() && !value.mayBeProse();
+  }
+
   boolean matches(Document value) {
     JsonNode field = find(value.fields(), path);
-    return (isWanted(field) || (!value.isTyped() && isWanted(typed(field)))) != isNegated;
+    return (isWanted(field) || (field instanceof Document.Untyped && isWanted(typed(field))))
+        != isNegated;
   }
 
   private boolean isWanted(JsonNode field) {

@@ -10,7 +10,6 @@ import dev.stele.cli.Moment;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.StrictOption;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Printable;
@@ -63,10 +62,6 @@ public final class GetCommand extends StoreCommand {
       description = "Write only the value, as 'put' took it: for a config, its document.")
   private boolean value;
 
-  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
-  @Mixin
-  private StrictOption strict = new StrictOption();
-
   @Override
   protected void take(PlainArguments given) {
     super.take(given);
@@ -94,7 +89,7 @@ public final class GetCommand extends StoreCommand {
                 () ->
                     new CliException(
                         Reason.NOT_FOUND,
-                        Printable.name(key)
+                        Printable.key(key)
                             + " does not exist at "
                             + (mode instanceof ReadMode.At at
                                 ? "revision " + at.revision()

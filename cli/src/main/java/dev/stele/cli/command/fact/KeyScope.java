@@ -99,8 +99,8 @@ record KeyScope(String prefix, Form form, boolean isExact) {
   /** The same for people, who could not see a space at its end. */
   String visible(FactKey<?> key) {
     String text = printed(key);
-    if (Printable.name(text).equals(text) || !key.text().startsWith(ETCD_KEYS)) {
-      return Printable.name(text);
+    if (Printable.key(text).equals(text) || !key.text().startsWith(ETCD_KEYS)) {
+      return Printable.key(text);
     }
     // This form can be given to a command.
     return Printable.name(KeyText.shown(key.text())).replace(Printable.name(" "), "\\x20");

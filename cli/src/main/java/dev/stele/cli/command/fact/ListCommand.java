@@ -6,6 +6,7 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.StrictOption;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
@@ -70,13 +71,10 @@ public final class ListCommand extends StoreCommand {
       names = "--where",
       paramLabel = "FIELD=VALUE",
       description =
-          "Only JSON, YAML or properties with this field, such as labels.zone=b; != negates. Other values are reported, and never match. May be repeated. The client reads all of PREFIX.")
+          "Only JSON, YAML or properties with this field, such as labels.zone=b; != negates. Other values are reported, and never match; with --strict, they or a field that no value has give exit code 5. May be repeated. The client reads all of PREFIX.")
   private List<String> where = new ArrayList<>();
 
-  @Option(
-      names = "--strict",
-      description = "Exit with code 5 if --where cannot read a value, or no value has its field.")
-  private boolean strict;
+  @Mixin private StrictOption strict = new StrictOption();
 
   private List<FieldFilter> filters = List.of();
   private long unreadable;
@@ -126,7 +124,7 @@ public final class ListCommand extends StoreCommand {
       if (more || page.next().isEmpty()) {
         end(page, more);
         boolean isDoubtful = unreadable > 0 || (hasRead && !unseen.isEmpty());
-        return strict && isDoubtful ? ExitCode.UNDECIDED : ExitCode.OK;
+        return strict.isGiven() && isDoubtful ? ExitCode.UNDECIDED : ExitCode.OK;
       }
       page = page(client, mode, page.next());
     }
@@ -136,13 +134,16 @@ public final class ListCommand extends StoreCommand {
     if (filters.isEmpty()) {
       return true;
     }
-    Document value = Document.of(fact).orElse(null);
+    Document value =
+        Document.of(fact)
+            .filter(read -> filters.stream().allMatch(filter -> filter.canJudge(read)))
+            .orElse(null);
     if (value == null) {
       unreadable++;
       note(
           "warning: --where skips "
               + etcd.prefix(prefix).visible(fact.key())
-              + ": its value is not one valid JSON, YAML or properties document");
+              + ": cannot read the field from its value as JSON, YAML or properties");
       return false;
     }
     hasRead = true;

@@ -42,7 +42,7 @@ import picocli.CommandLine.Spec;
       "With -o json, a PROGRESS line says that everything through its revision was"
           + " printed. The facts of --initial are PUT lines with their mod revision,"
           + " marked as initial and followed by a PROGRESS line.",
-      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A run that fails or cannot start is reported, and retried with a backoff of 1 to 30 s until the watch ends."
+      "COMMAND runs for each changed key, one run at a time, with the value on standard input, and with STELE_EVENT_KEY, STELE_EVENT_TYPE (PUT or DELETE) and STELE_EVENT_REVISION. If it falls behind, it gets only the latest state of each key. A COMMAND that is missing at startup is an error (exit code 2). Later, a run that fails or cannot start is reported, and retried with a backoff of 1 to 30 s until the watch ends."
     },
     footer = {
       "  stele watch desired/prod/",

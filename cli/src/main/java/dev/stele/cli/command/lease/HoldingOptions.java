@@ -16,7 +16,8 @@ final class HoldingOptions {
       names = "--ttl",
       paramLabel = "DURATION",
       required = true,
-      description = "How long the lease lasts without a renewal, 500ms to 24h.")
+      description =
+          "How long the lease lasts without a renewal, 500ms to 24h (15s for 'stele lock').")
   private Duration ttl = Duration.ZERO;
 
   @Option(

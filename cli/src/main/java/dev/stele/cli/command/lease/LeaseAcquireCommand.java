@@ -3,7 +3,6 @@ package dev.stele.cli.command.lease;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.StrictOption;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseOptions;
@@ -33,10 +32,6 @@ public final class LeaseAcquireCommand extends StoreCommand {
   private String name = "";
 
   @Mixin private HoldingOptions holding = new HoldingOptions();
-
-  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
-  @Mixin
-  private StrictOption strict = new StrictOption();
 
   @Override
   protected int run(StoreClient client) throws Exception {

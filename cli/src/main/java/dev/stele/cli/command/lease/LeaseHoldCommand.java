@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import dev.stele.cli.StrictOption;
 import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
@@ -53,10 +52,6 @@ public final class LeaseHoldCommand extends HoldingCommand {
   private List<String> command = new ArrayList<>();
 
   @Mixin private HoldingOptions holding = new HoldingOptions();
-
-  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
-  @Mixin
-  private StrictOption strict = new StrictOption();
 
   @Override
   protected int run(StoreClient client) throws Exception {

@@ -6,7 +6,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.StrictOption;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.LeaseInfo;
@@ -14,7 +13,6 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
 import java.nio.charset.StandardCharsets;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele lease show}. */
@@ -29,10 +27,6 @@ import picocli.CommandLine.Parameters;
 public final class LeaseShowCommand extends StoreCommand {
   @Parameters(paramLabel = "NAME", description = "The lease's name, without lease/.")
   private String name = "";
-
-  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
-  @Mixin
-  private StrictOption strict = new StrictOption();
 
   @Override
   protected int run(StoreClient client) throws Exception {

@@ -4,7 +4,6 @@ package dev.stele.cli.command.member;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.StrictOption;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
@@ -14,7 +13,6 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.kind.Member;
 import java.util.function.Function;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele member show}. */
@@ -26,10 +24,6 @@ import picocli.CommandLine.Parameters;
 public final class MemberShowCommand extends StoreCommand {
   @Parameters(paramLabel = "NAME", description = "The member's name, without member/.")
   private String name = "";
-
-  @SuppressWarnings("UnusedVariable") // CommandRunner reads it
-  @Mixin
-  private StrictOption strict = new StrictOption();
 
   @Override
   protected int run(StoreClient client) throws Exception {

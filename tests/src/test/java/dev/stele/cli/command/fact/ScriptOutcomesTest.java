@@ -137,6 +137,15 @@ final class ScriptOutcomesTest {
         "a.yaml | a: &a [*a] | env=prod | unknown",
         "a | env = \"prod\" | env=prod | unknown",
         "a | {env:prod} | env=prod | unknown",
+        "a | env=prod # live | env=prod | unknown",
+        "a | [{\"env\":\"prod\"}] | env=prod | unknown",
+        "a | [{\"env\":\"prod\"}] | 0.env=prod | yes",
+        "a.yaml | apps: [{env: prod}] | apps.env=prod | unknown",
+        "a | \"prod\" | env=prod | unknown",
+        "a | `` | env=prod | unknown",
+        "a.yaml | # env: prod | env=prod | unknown",
+        "a | Note: this is prod | env=prod | unknown",
+        "a.yaml | env: \"no\" | env=false | no",
         "a | <env>prod</env> | env=prod | unknown"
       })
   void whereReadsADocumentOrReportsIt(String file, String text, String filter, String matches)
@@ -193,6 +202,31 @@ final class ScriptOutcomesTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"snapshot save denied.snapshot", "watch config/", "list config/", "doctor", "export"})
+  void strictTurnsADenialIntoCode5(String line) throws Exception {
+    try (CliUser denied = new CliUser(STORE.endpoints(), STORE.client("nobody"), directory)) {
+      assertThat(denied.run(CliUser.words(line)).code()).isEqualTo(1);
+      assertThat(denied.run(CliUser.words(line + " --strict")).code()).isEqualTo(5);
+    }
+  }
+
+  @Test
+  void theRoleBackupMayLockAndSaveAsInTheGuide() throws Exception {
+    cli.ok("auth", "grant", "backup", "cron");
+    try (CliUser cron = new CliUser(STORE.endpoints(), STORE.client("cron"), directory)) {
+      cron.ok(CliUser.words("lock snapshots/cron --wait 0s --strict -- true"));
+      cron.ok(CliUser.words("snapshot save --strict backup.snapshot"));
+    }
+    assertThat(directory.resolve("backup.snapshot")).isNotEmptyFile();
+  }
+
+  @Test
+  void lockNeedsNoTtl() {
+    assertThat(run("lock --help").out()).contains("[--ttl=DURATION]");
+    assertThat(run("lease hold --help").out()).doesNotContain("[--ttl=DURATION]");
+  }
+
   @Test
   void tablesShowTextAsText() {
     long first = Long.parseLong(cli.ok("put", "config/text", "a: 1\n").replaceAll("\\D", ""));
@@ -215,18 +249,28 @@ final class ScriptOutcomesTest {
   }
 
   @Test
-  void tablesShowInvisibleCharactersInKeys() {
+  void onlyATerminalShowsInvisibleCharactersInKeys() {
     long first = Long.parseLong(cli.ok("put", "/seen/a", "1").replaceAll("\\D", ""));
     cli.ok("put", "/seen/a ", "2");
     cli.ok("put", "/seen/a" + Character.toString(0xa0), "3");
-    for (String line :
-        List.of(
-            "list /seen/",
-            "diff /seen/ --since " + first,
-            "watch /seen/ --initial --count 3 --timeout 60s")) {
-      assertThat(run(line).out())
-          .as(line)
-          .contains("etcd:/seen/a\\x20 ", "etcd:/seen/a\\xc2\\xa0 ");
+    cli.ok("put", "config/seen/a ", "1");
+    cli.ok("put", "config/seen/a\\" + "u0020", "1");
+    assertThat(run("list /seen/").out()).doesNotContain("\\");
+    assertThat(run("list config/seen/").out()).containsOnlyOnce("u0020");
+    System.setProperty("stele.output-is-terminal", "true");
+    try {
+      assertThat(run("list config/seen/").out()).contains("a\\" + "u0020 ", "u005cu0020 ");
+      for (String line :
+          List.of(
+              "list /seen/",
+              "diff /seen/ --since " + first,
+              "watch /seen/ --initial --count 3 --timeout 60s")) {
+        assertThat(run(line).out())
+            .as(line)
+            .contains("etcd:/seen/a\\x20 ", "etcd:/seen/a\\xc2\\xa0 ");
+      }
+    } finally {
+      System.clearProperty("stele.output-is-terminal");
     }
     assertThat(cli.ok("get", "etcd:/seen/a\\x20", "--value")).isEqualTo("2");
   }
