@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.client.FactEvent;
+import dev.stele.client.ListOptions;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
@@ -224,6 +225,19 @@ final class WatchTest {
     Watch stays = watch().from(11).stayWithoutLeader().start(new Seen());
     stream().begins();
     assertThat(stays.state()).isEqualTo(WatchState.LIVE);
+  }
+
+  @Test
+  void requestsFollowALeaderThatOnlyAWatchHasHeardOf() {
+    StoreClient client = cluster.client("a:1", "b:1");
+    client.facts().raw().list(Selector.prefix("desired/"), ListOptions.defaults()).join();
+    client.watch(Selector.prefix("desired/")).at("b:1").from(11).start(seen);
+    cluster.b.header = FakeCluster.header("b:1", "b:1", 2, 12);
+    cluster.b.watches.last().begins();
+    assertThat(client.facts().raw().list(Selector.prefix("desired/"), ListOptions.defaults()))
+        .isCompleted();
+    assertThat(cluster.a.calls()).isOne();
+    assertThat(cluster.b.calls()).isOne();
   }
 
   @Test

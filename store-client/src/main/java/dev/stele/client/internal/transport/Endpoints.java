@@ -185,6 +185,18 @@ public final class Endpoints {
         && others().stream().allMatch(EndpointConnection::hasFailed);
   }
 
+  /**
+   * Learns of a new leader from a stream, so that the next request does not wait at the old one.
+   */
+  void observeElection(EndpointConnection endpoint, ResponseHeader header) {
+    Term known = term();
+    if (header.getTerm() > known.number()
+        && header.getEpoch() == known.epoch()
+        && header.getClusterId().equals(known.clusterId())) {
+      observe(endpoint, header);
+    }
+  }
+
   /** Records the leader named in a response from this endpoint. */
   public void observe(EndpointConnection endpoint, ResponseHeader header) {
     if (header.getLeader().isEmpty()) {

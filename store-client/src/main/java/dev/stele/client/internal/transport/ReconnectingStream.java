@@ -338,6 +338,7 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
     private boolean isOfThisEpoch(ResponseHeader header) {
       if (stream.epochs().observe(sentUnder, header, stream.scheduler().nanoTime())) {
+        stream.retries.endpoints().observeElection(endpoint, header);
         return true;
       }
       WrongEpochException mismatch = WrongEndpoints.mismatch(header, endpoint);
