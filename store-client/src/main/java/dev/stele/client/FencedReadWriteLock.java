@@ -16,6 +16,8 @@ import java.util.concurrent.locks.ReadWriteLock;
  * <p><b>Order.</b> Callers enter in the order in which the store receives them. A reader waits
  * behind a waiting writer, even in {@code tryLock}, which then returns false. Each holder and each
  * waiter has a lease of its own. A waiter whose lease is lost in an outage queues again at the end.
+ * So in a burst, a timed {@code tryLock} can take longer: it does not throw while the store
+ * responds to the others.
  *
  * <p><b>Reentrancy.</b> Both locks are reentrant. A writer can take the read lock ahead of all
  * waiters, and downgrades by then unlocking the write lock. A reader cannot upgrade: on the write
@@ -26,7 +28,9 @@ import java.util.concurrent.locks.ReadWriteLock;
  * writer's token is greater than those of all earlier holders, and less than those of all later
  * ones. Concurrent readers have different tokens, in any order. So another system should reject a
  * writer whose token is below the highest that it has seen, and a reader whose token is below the
- * highest writer's. A read lock that is taken under the write lock has the writer's token.
+ * highest writer's. A read lock that is taken under the write lock has the writer's token, and so
+ * has its lease. Only that lease's {@link LeaseHandle#ref}, which identifies it to the store, has
+ * another.
  *
  * <p>The lock is independent of the {@link StoreClient#lock(String) lock} and the semaphore of the
  * same name. Its leases begin with {@code NAME/~rw/}, and callers must be allowed to read and write

@@ -22,7 +22,8 @@ import java.util.concurrent.TimeUnit;
  * the end. A permit belongs to no thread, so each acquisition takes another one.
  *
  * <p><b>Size.</b> An acquisition throws {@link InvalidRequestException} if the semaphore is in use
- * with another number of permits. An unused semaphore has no state, and so can have any size.
+ * with another number of permits. Later callers wait until that one has left, and a try takes up to
+ * 1 s longer for this. An unused semaphore has no state, and so can have any size.
  *
  * <p><b>Fencing.</b> Writes through a permit's {@link Permit#facts} succeed only while that permit
  * is held. Tokens are unique, and increase in order of arrival. Holders overlap, so a higher token
@@ -50,7 +51,8 @@ public interface FencedSemaphore {
   /**
    * Takes a permit if one is free.
    *
-   * @return empty only if earlier callers hold or wait for all permits
+   * @return empty only if earlier callers hold, wait or try for all permits, or one of another size
+   *     does not leave
    * @throws UnavailableException as {@link FencedLock#tryLock()} does
    */
   Optional<Permit> tryAcquire();
@@ -58,8 +60,10 @@ public interface FencedSemaphore {
   /**
    * Waits for a permit for up to this time.
    *
-   * @return empty only if earlier callers hold or wait for all permits
-   * @throws UnavailableException as {@link FencedLock#tryLock(long, TimeUnit)} does
+   * @return empty only if earlier callers hold, wait or try for all permits, or one of another size
+   *     does not leave
+   * @throws UnavailableException as {@link FencedLock#tryLock(long, TimeUnit)} does, but not while
+   *     the store responds to a burst of such calls, which then take longer
    */
   Optional<Permit> tryAcquire(long time, TimeUnit unit) throws InterruptedException;
 

@@ -41,6 +41,7 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
@@ -48,6 +49,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -171,6 +173,7 @@ final class SharedLocksTest {
     awaitTickets(3);
     FencedLock.Hold reading = mine.readLock().hold();
     assertThat(reading.token()).isEqualTo(writing.token()).isEqualTo(mine.readLock().token());
+    assertThat(reading.lease().token()).isEqualTo(writing.token());
     writing.close();
     assertThat(reader.result()).isTrue();
     assertThatThrownBy(() -> write(writing.facts())).isInstanceOf(FencedException.class);
@@ -196,17 +199,7 @@ final class SharedLocksTest {
   @Test
   void anyReleaseAdmitsTheLongestWaiterAndWakesFewOthers() throws Exception {
     AtomicInteger requests = new AtomicInteger();
-    ObservationRegistry counting = ObservationRegistry.create();
-    counting
-        .observationConfig()
-        .observationHandler(context -> true)
-        .observationPredicate((request, context) -> requests.incrementAndGet() > 0);
-    try (StoreClient busy =
-        StoreClient.builder()
-            .endpoints(STORE.endpoints())
-            .requestTimeout(Duration.ofSeconds(30))
-            .observationRegistry(counting)
-            .build()) {
+    try (StoreClient busy = observed(requests::incrementAndGet)) {
       FencedSemaphore semaphore = busy.semaphore(name, 3, TTL);
       List<Permit> held =
           new ArrayList<>(List.of(semaphore.acquire(), semaphore.acquire(), semaphore.acquire()));
@@ -240,6 +233,58 @@ final class SharedLocksTest {
     }
     other.semaphore(name, 3, TTL).acquire().close();
     assertThatThrownBy(() -> other.semaphore(name, 0)).isInstanceOf(IllegalArgumentException.class);
+  }
+
+  @Test
+  void aTryLooksAgainWhileACallerOfAnotherSizeLeaves() throws Exception {
+    Permit unusedFirst = other.semaphore(name, 5, TTL).acquire();
+    String ticket = name + "/~permits/0000000000000001-0000abcd.of-6";
+    Supplier<LeaseRef> join =
+        () -> other.leases().grant(ticket, LeaseOptions.ttl(TTL)).join().lease();
+    LeaseRef staying = join.get();
+    assertThat(client.semaphore(name, 5, TTL).tryAcquire()).as("while it stays").isEmpty();
+    other.leases().release(staying).join();
+    // A starved store may use up the time for another look.
+    eventually(
+        () -> {
+          LeaseRef leaving = join.get();
+          AtomicInteger requests = new AtomicInteger();
+          Runnable leaveAfterGrantAndList =
+              () -> {
+                if (requests.incrementAndGet() == 3) {
+                  other.leases().release(leaving).join();
+                }
+              };
+          try (StoreClient trying = observed(leaveAfterGrantAndList)) {
+            return trying.semaphore(name, 5, TTL).tryAcquire().isPresent();
+          }
+        });
+  }
+
+  /** The whole burst takes several seconds, but no response takes one. */
+  @ParameterizedTest
+  @EnumSource(names = {"READER", "SEMAPHORE"})
+  void aBurstOfTimedCallsDoesNotThrowWhileTheStoreResponds(Recipe recipe) throws Exception {
+    recipe.pass(client, name, TTL);
+    boolean free = recipe == Recipe.READER;
+    if (!free) {
+      AutoCloseable unusedBlocker = recipe.block(other, name, TTL);
+    }
+    link.delay(Duration.ofMillis(150));
+    // A starved store may be silent for a second.
+    await()
+        .atMost(60, SECONDS)
+        .ignoreException(ExecutionException.class)
+        .untilAsserted(
+            () -> {
+              for (Task<Boolean> call :
+                  IntStream.range(0, 150)
+                      .mapToObj(i -> start(() -> recipe.pass(client, name, TTL, 1, MILLISECONDS)))
+                      .toList()) {
+                assertThat(call.result()).isEqualTo(free);
+              }
+            });
+    link.heal();
   }
 
   /** The names are those of every release. */
@@ -360,7 +405,10 @@ final class SharedLocksTest {
     assertThatThrownBy(waiter::result)
         .cause()
         .isInstanceOf(UnavailableException.class)
-        .hasMessageContaining("closed");
+        .hasMessageContaining(
+            (recipe == Recipe.SEMAPHORE ? "semaphore " : " lock ")
+                + name
+                + ": the client is closed");
     assertThatThrownBy(holder::close).isInstanceOf(LockLostException.class);
     awaitTickets(1);
   }
@@ -468,6 +516,23 @@ final class SharedLocksTest {
     }
     CompletableFuture.allOf(tasks.toArray(CompletableFuture[]::new)).get(60, SECONDS);
     pool.shutdown();
+  }
+
+  private static StoreClient observed(Runnable beforeRequest) {
+    ObservationRegistry registry = ObservationRegistry.create();
+    registry
+        .observationConfig()
+        .observationHandler(context -> true)
+        .observationPredicate(
+            (request, context) -> {
+              beforeRequest.run();
+              return true;
+            });
+    return StoreClient.builder()
+        .endpoints(STORE.endpoints())
+        .requestTimeout(Duration.ofSeconds(30))
+        .observationRegistry(registry)
+        .build();
   }
 
   private static void write(Facts facts) throws InterruptedException {

@@ -22,13 +22,12 @@ final class BlockerWatch implements WatchListener, AutoCloseable {
   private final Watch watch;
 
   /** Watches blockers that were listed at this revision. */
-  BlockerWatch(TicketQueues queues, TicketWait.Request request, Blockers blockers, long revision) {
-    blockers.tickets().forEach(it -> left.add(Ticket.KIND + request.queue() + it.id()));
+  BlockerWatch(TicketQueues queues, String queue, String step, Blockers blockers, long revision) {
+    blockers.tickets().forEach(it -> left.add(Ticket.KIND + queue + it.id()));
     this.enough = blockers.enough();
     this.steps = queues.locks.steps;
-    this.step = LockWait.step(request.key());
-    this.watch =
-        queues.watch(blockers.range(request.queue())).from(revision + 1).deletesOnly().start(this);
+    this.step = step;
+    this.watch = queues.watch(blockers.range(queue)).from(revision + 1).deletesOnly().start(this);
   }
 
   /** Also completes when the waiter's lease is lost. */

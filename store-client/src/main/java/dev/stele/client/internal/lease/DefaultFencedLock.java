@@ -95,7 +95,8 @@ class DefaultFencedLock implements FencedLock {
     }
     if (own == null) {
       try (CallbackExecutor.Bypass unused = Locks.beginWait(this)) {
-        return acquireFirst(new LockWait(locks, leaseName, options, waitNanos, interruptible));
+        return acquireFirst(
+            new LockWait(locks, this, leaseName, options, waitNanos, interruptible));
       }
     }
     // A new lease would hide the gap from the outer critical section.
@@ -107,10 +108,6 @@ class DefaultFencedLock implements FencedLock {
   /** Acquires the lock for a thread that does not hold it. */
   boolean acquireFirst(LockWait wait) throws InterruptedException {
     return wait.acquire();
-  }
-
-  long tokenOf(LeaseHandle lease) {
-    return lease.token();
   }
 
   @Override
@@ -163,7 +160,7 @@ class DefaultFencedLock implements FencedLock {
   public long token() {
     LeaseHandle lease = lease();
     checkNotLost(this, lease, lease.status());
-    return tokenOf(lease);
+    return lease.token();
   }
 
   @Override
@@ -243,11 +240,6 @@ class DefaultFencedLock implements FencedLock {
     }
 
     @Override
-    public long token() {
-      return tokenOf(ownership.lease);
-    }
-
-    @Override
     public Facts facts() {
       return locks.facts.guardedBy(ownership.lease);
     }
@@ -264,7 +256,10 @@ class DefaultFencedLock implements FencedLock {
       }
       if (!ownership.equals(own())) {
         throw new IllegalMonitorStateException(
-            "this thread holds the lock " + leaseName + ", but not with token " + this.token());
+            "this thread holds the "
+                + DefaultFencedLock.this
+                + ", but not with token "
+                + this.token());
       }
       closed = true;
       unlock();

@@ -73,6 +73,9 @@ final class DefaultLeaseHandle implements LeaseHandle {
 
   private EpochTracker.@Nullable Known epoch;
 
+  /** The token of {@link #ref}, unless this is a {@link Ticket} in the place of an earlier one. */
+  volatile long token;
+
   /**
    * @param queued renewals not yet delivered to the listener
    */
@@ -89,6 +92,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
     this.number = number;
     this.grantedTtlNanos = deadline.ttlNanos();
     this.ref = ref;
+    this.token = ref.token();
     this.deadline = deadline;
     this.renewer = renewer;
     this.calls = calls;
@@ -98,6 +102,11 @@ final class DefaultLeaseHandle implements LeaseHandle {
   @Override
   public LeaseRef ref() {
     return ref;
+  }
+
+  @Override
+  public long token() {
+    return token;
   }
 
   @Override

@@ -91,11 +91,11 @@ final class DefaultReadWriteLock implements FencedReadWriteLock {
     }
 
     private boolean take(TicketWait.Rule rule, LockWait wait) throws InterruptedException {
-      Locks.InUse lock = locks.enter(key);
+      Locks.InUse lock = locks.enter(key, wait.step);
       LeaseHandle lease = null;
       try {
         lease =
-            new TicketWait(queues, new TicketWait.Request(queue, key, options, rule), wait)
+            new TicketWait(queues, new TicketWait.Request(queue, lock, options, rule), wait)
                 .acquire();
         return lease != null;
       } finally {
@@ -105,12 +105,6 @@ final class DefaultReadWriteLock implements FencedReadWriteLock {
           lock.own(lease);
         }
       }
-    }
-
-    /** After a downgrade, the lease's own token is above those of the writers that wait. */
-    @Override
-    long tokenOf(LeaseHandle lease) {
-      return Ticket.of(lease.name(), lease.token()).position();
     }
 
     @Override

@@ -84,10 +84,10 @@ final class DefaultSemaphore implements FencedSemaphore, TicketWait.Rule {
     if (interruptible && Thread.interrupted()) {
       throw new InterruptedException();
     }
-    LockWait wait = new LockWait(locks, queue, options, waitNanos, interruptible);
-    TicketWait.Request request = new TicketWait.Request(queue, queue, options, this);
+    LockWait wait = new LockWait(locks, this, queue, options, waitNanos, interruptible);
     CallbackExecutor.Bypass bypass = Locks.beginWait(this);
-    locks.enter(queue);
+    TicketWait.Request request =
+        new TicketWait.Request(queue, locks.enter(queue, wait.step), options, this);
     try (bypass) {
       return Optional.ofNullable(new TicketWait(queues, request, wait).acquire())
           .map(DefaultPermit::new);
@@ -121,6 +121,12 @@ final class DefaultSemaphore implements FencedSemaphore, TicketWait.Rule {
     }
     // The first ticket sets the size, so the error is another caller's. Look again at any change.
     return new Blockers(ahead, ahead.size());
+  }
+
+  /** Such a caller cannot be ignored: it sets the size if those ahead of it leave first. */
+  @Override
+  public boolean clearsSoon(List<Ticket> ahead) {
+    return ahead.stream().filter(it -> it.mode().equals(mode)).count() < permits;
   }
 
   @Override

@@ -53,6 +53,9 @@ final class LockWait {
   private static final Set<Reason> BUSY =
       Set.of(Reason.OVERLOADED, Reason.OVER_BUDGET, Reason.WINDOW_FULL);
 
+  /** What the caller does, for errors and the log. */
+  final String step;
+
   private final Locks locks;
   private final String name;
   private final LeaseOptions options;
@@ -62,7 +65,14 @@ final class LockWait {
   private final long beganNanos;
 
   /** A wait that is not interruptible lasts either {@link #FOREVER} or for one request. */
-  LockWait(Locks locks, String name, LeaseOptions options, long waitNanos, boolean interruptible) {
+  LockWait(
+      Locks locks,
+      Object lock,
+      String name,
+      LeaseOptions options,
+      long waitNanos,
+      boolean interruptible) {
+    this.step = "acquire the " + lock;
     this.locks = locks;
     this.name = name;
     this.options = options;
@@ -72,14 +82,10 @@ final class LockWait {
     this.beganNanos = locks.time.nanoTime();
   }
 
-  static String step(String lease) {
-    return "acquire the lock " + lease;
-  }
-
   /** Makes this thread the owner. Returns false if another holds the lock when the wait is over. */
   boolean acquire() throws InterruptedException {
     CallbackBatch.beforeWaiting();
-    Locks.InUse lock = locks.enter(name);
+    Locks.InUse lock = locks.enter(name, step);
     LeaseHandle lease = null;
     boolean turn = false;
     try {
@@ -141,11 +147,11 @@ final class LockWait {
       try {
         LeaseHandle lease = attempt();
         lock.seenHeldNanos = locks.time.nanoTime();
-        locks.steps.succeeded(step(name));
+        locks.steps.succeeded(step);
         return lease;
       } catch (LeaseHeldException held) {
         lock.seenHeldNanos = locks.time.nanoTime();
-        locks.steps.succeeded(step(name));
+        locks.steps.succeeded(step);
         if (isOver()) {
           return null;
         }
@@ -187,6 +193,49 @@ final class LockWait {
     }
   }
 
+  /** As {@link #await}, but beyond the limit while the store responds to other such requests. */
+  <T> T awaitInBurst(CompletableFuture<T> request) throws InterruptedException {
+    try {
+      if (interruptible) {
+        awaitWhileStoreResponds(request);
+      }
+    } catch (InterruptedException e) {
+      giveUp(request);
+      throw e;
+    }
+    T response = await(request);
+    locks.respondedNanos = locks.time.nanoTime();
+    return response;
+  }
+
+  /** Returns without the event once the limit has passed and the store has gone silent. */
+  void awaitWhileStoreResponds(CompletableFuture<?> event) throws InterruptedException {
+    while (!event.isDone() && patienceNanos() > 0) {
+      if (interruptible) {
+        boolean unused = FutureWait.atMost(event, patienceNanos());
+      } else {
+        try (BoundedWait bounded = new BoundedWait(patienceNanos())) {
+          bounded.step(event, Long.MAX_VALUE);
+        }
+      }
+    }
+  }
+
+  private long patienceNanos() {
+    Long responded = locks.respondedNanos;
+    long recentNanos = responded == null ? 0 : responded - beganNanos + RECENT_NANOS;
+    return Math.max(limitNanos, recentNanos) - elapsedNanos();
+  }
+
+  /** Pauses before another look after the wait is over. Returns false if it is too late for one. */
+  boolean pauseInOvertime() throws InterruptedException {
+    long leftNanos = waitNanos + MIN_LIMIT_NANOS - elapsedNanos();
+    if (leftNanos > 0) {
+      pause(leftNanos, 1);
+    }
+    return leftNanos > 0;
+  }
+
   /** Waits for an event, but returns without it when the wait is over. */
   void awaitUntilOver(CompletableFuture<?> event) throws InterruptedException {
     if (!interruptible || FutureWait.atMost(event, leftNanos())) {
@@ -222,7 +271,11 @@ final class LockWait {
       // Whatever became of the request, this thread does not hold the lock.
       throw failure.mayHaveHappened() ? unavailable(failure.getMessage(), failure) : failure;
     }
-    locks.steps.failed(step(name), failure);
+    locks.steps.failed(step, failure);
+    pause(leftNanos, attempts);
+  }
+
+  private void pause(long leftNanos, int attempts) throws InterruptedException {
     long pauseNanos = Math.min(leftNanos, Backoff.delayNanos(attempts, locks.time.random()));
     if (interruptible) {
       NANOSECONDS.sleep(pauseNanos);
@@ -237,8 +290,7 @@ final class LockWait {
   }
 
   UnavailableException unavailable(String why, @Nullable Throwable cause) {
-    return new UnavailableException(
-        Reason.NO_QUORUM, "cannot " + step(name) + ": " + why, null, cause);
+    return new UnavailableException(Reason.NO_QUORUM, "cannot " + step + ": " + why, null, cause);
   }
 
   long leftNanos() {

@@ -11,8 +11,10 @@ import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
@@ -26,6 +28,9 @@ public final class Locks {
   final Scheduler time;
   final BackgroundSteps steps;
   private final Map<String, InUse> inUse = new ConcurrentHashMap<>();
+
+  /** When the store last responded to a caller with a {@link Ticket}. */
+  volatile @Nullable Long respondedNanos;
 
   /** One thread's lease, and how often it has locked it. Only that thread changes it. */
   static final class Ownership {
@@ -46,6 +51,13 @@ public final class Locks {
 
   /** The threads that use one lock. */
   static final class InUse {
+    private static final int ARRIVING_AT_ONCE = 32;
+
+    /** What the log calls a wait for this lock. */
+    private final String step;
+
+    private final Queue<CompletableFuture<?>> arrivals = new ArrayDeque<>(0);
+
     /** Admits the longest waiter to the store's queue, so that many waiters cost one request. */
     final Semaphore turn = new Semaphore(1, true);
 
@@ -62,6 +74,19 @@ public final class Locks {
     private final Map<Thread, Ownership> owners = new HashMap<>();
 
     private int users;
+
+    InUse(String step) {
+      this.step = step;
+    }
+
+    /**
+     * Paces callers with tickets, since a whole burst at once would make each read all the others.
+     * Returns the earlier arrival that this one must wait for, if any.
+     */
+    synchronized @Nullable CompletableFuture<?> arrive(CompletableFuture<?> arrival) {
+      arrivals.add(arrival);
+      return arrivals.size() > ARRIVING_AT_ONCE ? arrivals.remove() : null;
+    }
 
     synchronized void own(LeaseHandle lease) {
       owners.put(Thread.currentThread(), new Ownership(lease));
@@ -98,9 +123,9 @@ public final class Locks {
     inUse.forEach(
         (lease, lock) -> {
           if (lock.turn.availablePermits() == 0) {
-            steps.failed(LockWait.step(lease), cause);
+            steps.failed(lock.step, cause);
             if (!inUse.containsKey(lease)) {
-              steps.forget(LockWait.step(lease));
+              steps.forget(lock.step);
             }
           }
         });
@@ -123,11 +148,11 @@ public final class Locks {
   }
 
   /** Counts this thread as a user of the lock, until it calls {@link #leave}. */
-  InUse enter(String lease) {
+  InUse enter(String lease, String step) {
     return inUse.compute(
         lease,
         (key, known) -> {
-          InUse lock = known == null ? new InUse() : known;
+          InUse lock = known == null ? new InUse(step) : known;
           lock.users++;
           return lock;
         });
@@ -141,7 +166,7 @@ public final class Locks {
           if (--lock.users > 0) {
             return lock;
           }
-          steps.forget(LockWait.step(lease));
+          steps.forget(lock.step);
           return null;
         });
   }

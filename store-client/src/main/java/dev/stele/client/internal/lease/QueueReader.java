@@ -72,7 +72,7 @@ final class QueueReader {
     ListOptions options = ListOptions.defaults().withoutBodies().limit(limit);
     // This thread requests each page, so that no response needs the user's callback executor.
     while (true) {
-      Page<byte[]> page = wait.await(locks.facts.raw().list(keys, options));
+      Page<byte[]> page = wait.awaitInBurst(locks.facts.raw().list(keys, options));
       for (Fact<byte[]> fact : page.facts()) {
         Ticket.parse(fact.key().text().substring(start), fact.createRevision())
             .filter(ticket -> ticket.position() <= mine.position())

@@ -37,15 +37,20 @@ final class TicketWait {
 
     /** Who keeps the caller out, given the tickets ahead of its own or in the same place. */
     Blockers blockers(List<Ticket> ahead);
+
+    /** Whether the caller is blocked only by callers that are about to fail and leave. */
+    default boolean clearsSoon(List<Ticket> ahead) {
+      return false;
+    }
   }
 
   /**
    * What a caller waits for.
    *
    * @param queue see {@link Ticket#queue}
-   * @param key its name in {@link Locks} and in the log
+   * @param lock its state in this client
    */
-  record Request(String queue, String key, LeaseOptions options, Rule rule) {}
+  record Request(String queue, Locks.InUse lock, LeaseOptions options, Rule rule) {}
 
   TicketWait(TicketQueues queues, Request request, LockWait wait) {
     this.queues = queues;
@@ -77,13 +82,28 @@ final class TicketWait {
   }
 
   private @Nullable LeaseHandle queue() throws InterruptedException {
+    CompletableFuture<Boolean> arrived = new CompletableFuture<>();
+    try {
+      CompletableFuture<?> earlier = request.lock().arrive(arrived);
+      if (earlier != null) {
+        wait.awaitWhileStoreResponds(earlier);
+      }
+      return queue(arrived);
+    } finally {
+      arrived.complete(true);
+    }
+  }
+
+  /** Completes {@code arrived} when it begins to wait for other callers. */
+  private @Nullable LeaseHandle queue(CompletableFuture<Boolean> arrived)
+      throws InterruptedException {
     LeaseHandle own = lease == null ? join() : lease;
     Ticket mine = Ticket.of(own.name(), own.token());
     QueueReader reader = new QueueReader(locks, request, wait, mine);
     while (own.state() != LeaseState.LOST) {
       QueueReader.Listing listing = reader.ahead(mine.position() == own.token());
       List<Ticket> ahead = listing.tickets();
-      locks.steps.succeeded(LockWait.step(request.key()));
+      locks.steps.succeeded(wait.step);
       if (!ahead.remove(mine)) {
         break;
       }
@@ -92,9 +112,16 @@ final class TicketWait {
         if (own.state() == LeaseState.LOST || !stopWaiting()) {
           break;
         }
+        ((DefaultLeaseHandle) own).token = mine.position();
         return own;
       }
-      if (wait.isOver() || !awaitChance(own, reader, blockers.nearest(), listing.revision())) {
+      if (!wait.isOver()) {
+        arrived.complete(true);
+        if (awaitChance(own, reader, blockers.nearest(), listing.revision())) {
+          continue;
+        }
+      }
+      if (!request.rule().clearsSoon(ahead) || !wait.pauseInOvertime()) {
         return null;
       }
     }
@@ -107,7 +134,7 @@ final class TicketWait {
     stopWaiting();
     joining = locks.leases.acquire(name, request.options());
     queues.waiting.add(joining);
-    lease = wait.await(joining);
+    lease = wait.awaitInBurst(joining);
     return lease;
   }
 
@@ -120,7 +147,8 @@ final class TicketWait {
   /** Returns false if the wait is over, and the store confirms that these still block. */
   private boolean awaitChance(LeaseHandle own, QueueReader reader, Blockers nearest, long revision)
       throws InterruptedException {
-    try (BlockerWatch watch = new BlockerWatch(queues, request, nearest, revision)) {
+    try (BlockerWatch watch =
+        new BlockerWatch(queues, request.queue(), wait.step, nearest, revision)) {
       wait.awaitUntilOver(watch.chance(own));
     }
     // Unlike the whole queue, this range is short enough for many waiters that time out together.
