@@ -9,6 +9,7 @@ import dev.stele.client.LeaseState;
 import dev.stele.client.error.CompactedException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.BoundedWait;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -82,7 +83,7 @@ final class TicketWait {
   }
 
   private @Nullable LeaseHandle queue() throws InterruptedException {
-    CompletableFuture<Boolean> arrived = new CompletableFuture<>();
+    CompletableFuture<Boolean> arrived = new ClientFuture<>();
     try {
       CompletableFuture<?> earlier = request.lock().arrive(arrived);
       if (earlier != null) {
