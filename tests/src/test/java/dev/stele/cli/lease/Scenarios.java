@@ -29,6 +29,7 @@ import dev.stele.client.informer.Informer;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.replica.Replica;
 import dev.stele.client.rollout.LiveConfig;
@@ -55,6 +56,8 @@ final class Scenarios {
 
   /** Methods that block. Each row calls one on an interrupted thread. */
   static final Map<String, ThrowingConsumer<Scene>> WAITS = new TreeMap<>();
+
+  private static final FactKind<String> CHILD = Kinds.json("child", String.class);
 
   private Scenarios() {}
 
@@ -101,6 +104,7 @@ final class Scenarios {
     holding("MemberHandle.close", Scenarios::member);
     holding("KeptMember.close", Scenarios::keptMember);
     holding("Hold.close", Scenarios::hold);
+    holding("Permit.close", s -> s.client.semaphore(s.name, 1, TTL).acquireUninterruptibly());
     holding("ClaimHandle.close", s -> s.client.claims().next(s.name, s.ownerOfClaims()).join());
     working("Elector.close", Scenarios::elector);
     working("Controller.close", s -> stoppable(s, controller(s)));
@@ -133,6 +137,10 @@ final class Scenarios {
     WAITS.put(
         "FencedLock.tryLock",
         s -> endsAtOnce(() -> s.client.lock(s.name).tryLock(1, TimeUnit.HOURS)));
+    WAITS.put("FencedSemaphore.acquire", s -> endsAtOnce(s.client.semaphore(s.name, 1)::acquire));
+    WAITS.put(
+        "FencedSemaphore.tryAcquire",
+        s -> endsAtOnce(() -> s.client.semaphore(s.name, 1).tryAcquire(1, TimeUnit.HOURS)));
     WAITS.put("WorkQueue.take", s -> endsAtOnce(() -> WorkQueue.create().take()));
     WAITS.put(
         "Replica.awaitReady",
@@ -151,6 +159,8 @@ final class Scenarios {
         s -> endsAtOnce(() -> idleController(s).settle(s.name, "rent", Effect.Seen.DONE)));
     WAITS.put("Pass.put", s -> inPass(s, pass -> pass.put(pass.key(), DesiredState.replicas(2))));
     WAITS.put("Pass.delete", s -> inPass(s, pass -> pass.delete(pass.key())));
+    WAITS.put(
+        "Pass.setChildren", s -> inPass(s, pass -> pass.setChildren(CHILD, Map.of("a", "body"))));
   }
 
   /** An abandoned adoption leaves the lease alone. A client that had kept it would release it. */
@@ -287,8 +297,14 @@ final class Scenarios {
   }
 
   private static Controller controller(Scene s, Reconciler<DesiredState> reconciler) {
+    s.observer.facts().declare(CHILD).join();
     s.observer.facts().put(Keys.desired(s.name), DesiredState.replicas(1)).join();
-    return s.client.controller(s.name).of(Kinds.DESIRED, s.name).ttl(TTL).start(reconciler);
+    return s.client
+        .controller(s.name)
+        .of(Kinds.DESIRED, s.name)
+        .children(CHILD)
+        .ttl(TTL)
+        .start(reconciler);
   }
 
   /** Its executor starts only the first of two reconciliations. */
