@@ -112,6 +112,7 @@ public interface Pass<T> {
    * differs from that of its last attempt. So a return to an earlier value runs it too.
    *
    * @param value the same in every process, such as an image name or a digest of a spec
+   * @throws IllegalStateException if this reconciliation has passed another value for the action
    */
   default String oncePerValue(String action, String value, Effect effect) throws Exception {
     throw new UnsupportedOperationException("this pass does not support oncePerValue");

@@ -140,7 +140,7 @@ final class OrdinaryControllerTest {
   }
 
   @Test
-  void aRenamedControllerRemovesTheOrphansOfItsPredecessor() {
+  void anotherControllerOfTheKindLeavesTheChildrenOfADeletedOwner() {
     Controller old = apps().children(INSTANCE).start(OrdinaryControllerTest::oneInstance);
     write("app/web", "1");
     var unused = SimulatedParts.stop(old);
@@ -152,7 +152,47 @@ final class OrdinaryControllerTest {
         .children(INSTANCE)
         .start(OrdinaryControllerTest::oneInstance);
     advanceSeconds(2);
+    assertThat(keys("instance/")).hasSize(1);
+    apps().children(INSTANCE).start(OrdinaryControllerTest::oneInstance);
+    advanceSeconds(2);
     assertThat(keys("instance/")).isEmpty();
+  }
+
+  @Test
+  void writersThatTakeTurnsAreNotSlowed() {
+    FactKey<String> shared = FactKey.of(STATUS, "web");
+    Reconciler<String> takeTurn =
+        pass -> {
+          int turn = pass.view().get(shared).map(it -> Integer.parseInt(it.body())).orElse(0);
+          if (turn < 60 && turn % 2 == (pass.key().kind().equals(APP) ? 0 : 1)) {
+            pass.put(shared, Integer.toString(turn + 1));
+          }
+          return Next.done();
+        };
+    Controller owner = apps().owns(STATUS, "").start(takeTurn);
+    parts.controller("agent").of(STATUS, "").start(takeTurn);
+    write("app/web", "1");
+    advanceSeconds(3);
+    assertThat(store.now().get("status/web").getBody().toStringUtf8()).isEqualTo("60");
+    assertThat(owner.status().failing()).isEmpty();
+  }
+
+  @Test
+  void twoValuesForOneActionAreRejected() {
+    Controller controller =
+        apps()
+            .effects()
+            .start(
+                pass -> {
+                  for (String user : List.of("alice", "bob")) {
+                    pass.oncePerValue("invite", user, id -> seen.add(user));
+                  }
+                  return Next.done();
+                });
+    write("app/web", "1");
+    advanceSeconds(30);
+    assertThat(seen).containsExactly("alice");
+    assertThat(controller.status().failing().get(0).reason()).contains("two values");
   }
 
   @ParameterizedTest
@@ -209,22 +249,30 @@ final class OrdinaryControllerTest {
         .allMatch(key -> store.now().get(key).getBody().toStringUtf8().equals("v2"));
   }
 
-  @Test
-  void aFactThatIsRecreatedAtOnceIsCleanedUpBeforeItsEffectRepeats() {
-    apps()
-        .effects()
-        .start(
-            pass -> {
-              if (pass.fact().isEmpty()) {
-                seen.add("release");
-              } else {
-                pass.oncePerFact("rent", id -> seen.add("rent"));
-              }
-              return Next.done();
-            });
-    write("app/web", "1");
+  @ParameterizedTest
+  @ValueSource(strings = {"east", "west"})
+  void aFactThatIsRecreatedAtOnceIsCleanedUpBeforeItsEffect(String zone) {
+    Controller controller =
+        apps()
+            .effects()
+            .start(
+                pass -> {
+                  if (pass.fact().isPresent()) {
+                    pass.oncePerFact("rent-" + pass.fact().get().body(), id -> seen.add("rent"));
+                  } else if (failing) {
+                    return Next.after(Duration.ofSeconds(1));
+                  } else {
+                    seen.add("release");
+                  }
+                  return Next.done();
+                });
+    write("app/web", "east");
+    failing = true;
     store.write("app/web", (String) null);
-    write("app/web", "1");
+    write("app/web", zone);
+    assertThat(controller.status().stuck().get(0).reason()).contains("waits for the cleanup");
+    failing = false;
+    advanceSeconds(2);
     assertThat(seen).containsExactly("rent", "release", "rent");
   }
 

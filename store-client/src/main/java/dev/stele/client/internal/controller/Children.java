@@ -18,9 +18,9 @@ import java.util.TreeMap;
  * The children of one key and kind, during one reconciliation. They are the facts {@code
  * KIND/OWNER/ID}, where the id has no slash, so that each has exactly one possible owner.
  *
- * <p>The owner record {@code control/children/OWNER/KIND} names the owner's kind and the controller
- * that manages them. It is written before the first child and deleted after the last. Without it,
- * the facts of another controller or of a person would look like the orphans of a deleted owner.
+ * <p>The owner record {@code control/children/OWNER/KIND} names the controller that manages them.
+ * It is written before the first child and deleted after the last. Without it, the facts of another
+ * controller or of a person would look like the orphans of a deleted owner.
  */
 final class Children<C> {
   /** The prefix of owner records within {@link ControlKind}. */
@@ -46,8 +46,7 @@ final class Children<C> {
     this.ownerExists = ownerExists;
     this.writes = writes;
     this.record = record(ownerKey, kind);
-    this.ourRecord =
-        start(ownerKey) + controller.replace("\\", "\\\\").replace("\"", "\\\"") + "\"}";
+    this.ourRecord = recordOf(controller);
   }
 
   static FactKey<String> record(FactKey<?> owner, FactKind<?> kind) {
@@ -58,13 +57,8 @@ final class Children<C> {
     return key.text().startsWith(ControlKind.KIND.name() + "/" + RECORDS);
   }
 
-  private static String start(FactKey<?> owner) {
-    return "{\"ownerKind\":\"" + owner.kind().name() + "\",\"controller\":\"";
-  }
-
-  /** Whether a record is that of this owner, and not of a fact of another kind with its name. */
-  static boolean namesOwner(Optional<String> record, FactKey<?> owner) {
-    return record.filter(body -> body.startsWith(start(owner))).isPresent();
+  static String recordOf(String controller) {
+    return "{\"controller\":\"" + controller.replace("\\", "\\\\").replace("\"", "\\\"") + "\"}";
   }
 
   /** The name without its last segment: the owner of a child. */
@@ -77,13 +71,11 @@ final class Children<C> {
   }
 
   /**
-   * An existing owner adopts the children that no controller manages. Any controller of its kind
-   * may remove those of a deleted one, since the manager may have been renamed.
+   * An existing owner adopts the children that no controller manages. Those of another controller
+   * are left even if their owner is deleted, since its cleanup may still need them.
    */
   private boolean areOurs() {
-    return ownerExists
-        ? recorded().map(ourRecord::equals).orElse(true)
-        : namesOwner(recorded(), ownerKey);
+    return recorded().map(ourRecord::equals).orElse(ownerExists);
   }
 
   private SortedMap<String, Fact<byte[]>> stored() {

@@ -398,7 +398,7 @@ public final class Controllers implements AutoCloseable {
     @Override
     public ControllerBuilder<T> children(FactKind<?> childKind) {
       Names.prefix(childKind.name(), "");
-      sources.children(childKind);
+      sources.children(childKind, name);
       return this;
     }
 

@@ -14,6 +14,7 @@ import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.controller.ControllerContext.Spec;
 import dev.stele.client.internal.controller.PassEffects.RecreatedException;
 import dev.stele.client.kind.FactKind;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -27,6 +28,7 @@ final class DefaultPass<T> implements Pass<T> {
   private final Mandate mandate;
   private final int attempt;
   private final PassWrites writes;
+  private final Map<String, String> values = new HashMap<>();
   private Optional<Fact<T>> fact;
   private @Nullable RecreatedException recreated;
   private boolean usedFacts;
@@ -138,7 +140,14 @@ final class DefaultPass<T> implements Pass<T> {
 
   @Override
   public String oncePerValue(String action, String value, Effect effect) throws Exception {
-    return run(action, new EffectIdentity.Value(Names.text("value", value)), effect);
+    if (!values.computeIfAbsent(action, first -> Names.text("value", value)).equals(value)) {
+      throw new IllegalStateException(
+          "the effect "
+              + action
+              + " got two values in one reconciliation, which would repeat it without end: use"
+              + " oncePerFact with a separate action for each");
+    }
+    return run(action, new EffectIdentity.Value(value), effect);
   }
 
   private String run(String action, EffectIdentity identity, Effect effect) throws Exception {
@@ -179,7 +188,11 @@ final class DefaultPass<T> implements Pass<T> {
     }
     // The new fact keeps the children.
     fact = Optional.empty();
-    Next unused = reconciler.reconcile(this);
+    Next cleanup = reconciler.reconcile(this);
+    if (!Next.done().equals(cleanup)) {
+      String why = "the fact was created again, and waits for the cleanup of the deleted one";
+      return new Next(cleanup.in(), cleanup.stuck().or(() -> Optional.of(why)));
+    }
     forgetEffects();
     throw new CompareFailedException(
         String.valueOf(recreated.getMessage()), null, writes.written());

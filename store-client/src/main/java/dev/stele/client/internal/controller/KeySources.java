@@ -36,6 +36,7 @@ final class KeySources {
   private final List<FactKind<?>> childKinds = new ArrayList<>();
   private final List<FactKind<?>> ownedKinds = new ArrayList<>();
   private final Map<String, ChangeFilter<?>> filters = new HashMap<>();
+  private String ownerRecord = "";
 
   /**
    * Creates the sources of one controller.
@@ -56,7 +57,8 @@ final class KeySources {
   }
 
   /** The {@link Children} of this kind, and their owner records. */
-  void children(FactKind<?> selected) {
+  void children(FactKind<?> selected, String controller) {
+    ownerRecord = Children.recordOf(controller);
     if (childKinds.isEmpty()) {
       sources.add(
           new Source(
@@ -185,8 +187,8 @@ final class KeySources {
   private boolean isOwner(InformerView view, FactKey<?> key) {
     return view.get(Keys.raw(key.text())).isPresent()
         || childKinds.stream()
-            .map(child -> view.get(Children.record(key, child)))
-            .anyMatch(record -> Children.namesOwner(record.map(Fact::body), key));
+            .flatMap(child -> view.get(Children.record(key, child)).stream())
+            .anyMatch(record -> record.body().equals(ownerRecord));
   }
 
   /** Whether {@code owns} selects a fact, although no change of it would wake the key. */

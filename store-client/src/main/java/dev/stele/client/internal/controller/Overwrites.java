@@ -2,14 +2,16 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.controller.Controller.Trouble;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Detects that a key and another writer keep undoing each other's writes of one fact. Times are
- * those of the term. Not thread-safe.
+ * Detects that a key keeps repeating a write because another writer keeps undoing it. Writers that
+ * take turns with different bodies are cooperating. Times are those of the term. Not thread-safe.
  */
 final class Overwrites {
   /** Only a write that is undone within this time counts. */
@@ -20,21 +22,30 @@ final class Overwrites {
 
   private static final int MAX_FACTS = 100;
 
-  private final Map<String, Integer> rounds = new HashMap<>();
+  private final Map<String, Rounds> rounds = new HashMap<>();
   private String worst = "";
   private long lastNanos;
 
-  /** Another writer has undone the key's write of this fact. */
-  void add(String fact, long now) {
+  private record Rounds(int checksum, int count) {}
+
+  /** Another writer has undone the key's write of this fact; {@code body} is null for a delete. */
+  void add(String fact, byte @Nullable [] body, long now) {
     if (isQuiet(now)) {
       rounds.clear();
     }
     if (rounds.size() < MAX_FACTS || rounds.containsKey(fact)) {
       lastNanos = now;
-      if (rounds.merge(fact, 1, Integer::sum) > rounds.getOrDefault(worst, 0)) {
-        worst = fact;
-      }
+      int checksum = Arrays.hashCode(body);
+      Rounds old = rounds.get(fact);
+      int count = old != null && old.checksum() == checksum ? old.count() + 1 : 1;
+      rounds.put(fact, new Rounds(checksum, count));
+      worst = count > most() ? fact : worst;
     }
+  }
+
+  private int most() {
+    Rounds most = rounds.get(worst);
+    return most == null ? 0 : most.count();
   }
 
   private boolean isQuiet(long now) {
@@ -42,7 +53,7 @@ final class Overwrites {
   }
 
   boolean isLoop(long now) {
-    return !isQuiet(now) && rounds.getOrDefault(worst, 0) > SelfWakes.FREE;
+    return !isQuiet(now) && most() > SelfWakes.FREE;
   }
 
   Optional<Trouble> trouble(String name, long now) {
@@ -52,7 +63,7 @@ final class Overwrites {
     return Optional.of(
         new Trouble(
             name,
-            rounds.getOrDefault(worst, 0),
+            most(),
             "keeps undoing another writer's changes of "
                 + worst
                 + ", and is slowed: give each writer a kind of its own"));

@@ -37,8 +37,10 @@ final class PassEffects {
   String run(Fact<?> fact, String action, EffectIdentity identity, Effect effect) throws Exception {
     FactKey<String> record = log.key(fact.key().name(), action);
     Optional<Entry> last = lastAttempt(record, action, effect);
-    if (last.isPresent() && identity.needsCleanup() && areAllOlderThan(fact)) {
-      writes.put(record, last.get().body());
+    if (identity.needsCleanup() && isRecreated(fact, last)) {
+      if (last.isPresent()) {
+        writes.put(record, last.get().body());
+      }
       throw new RecreatedException(fact.key());
     }
     Optional<Entry> same = last.filter(entry -> identity.matches(entry, fact));
@@ -61,11 +63,15 @@ final class PassEffects {
     return writes.get(record).map(it -> Entry.parse(new String(it.body(), StandardCharsets.UTF_8)));
   }
 
-  /** Otherwise a cleanup would also release what belongs to this fact. */
-  private boolean areAllOlderThan(Fact<?> fact) {
-    return records(fact.key().name()).stream()
-        .flatMap(record -> entry(record).stream())
-        .noneMatch(entry -> EffectIdentity.FACT.matches(entry, fact));
+  /**
+   * Whether an earlier fact has left records that a cleanup would delete. Once this fact has one of
+   * its own, a cleanup would release its resources too.
+   */
+  private boolean isRecreated(Fact<?> fact, Optional<Entry> last) {
+    List<Entry> all =
+        records(fact.key().name()).stream().flatMap(it -> entry(it).stream()).toList();
+    return all.stream().noneMatch(entry -> EffectIdentity.FACT.matches(entry, fact))
+        && (last.isPresent() || all.stream().anyMatch(entry -> entry.state() != State.OPEN));
   }
 
   private List<FactKey<String>> records(String name) {

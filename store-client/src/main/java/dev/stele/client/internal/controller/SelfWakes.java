@@ -2,7 +2,6 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
-import dev.stele.client.FactKey;
 import dev.stele.client.controller.Controller.ControllerStatus;
 import dev.stele.client.controller.Controller.Trouble;
 import dev.stele.client.controller.Next;
@@ -36,7 +35,6 @@ final class SelfWakes {
   private static final Log LOG = Log.of(SelfWakes.class);
 
   private final String owner;
-  private final String kind;
   private final Scheduler time;
   private final Map<String, KeyState> keys = new HashMap<>();
 
@@ -94,13 +92,18 @@ final class SelfWakes {
           && trigger.earlier().stream().allMatch(it -> it.modRevision() <= seen || wrote(it));
     }
 
-    /** Whether another writer's change has replaced what the key has just written. */
-    private boolean isUndoneBy(Trigger trigger, long now) {
-      boolean created = trigger.latest().before().isEmpty();
-      return (running || now - wroteNanos < Overwrites.PROMPT_NANOS)
-          && (created
-              ? deleted(trigger.latest().key().text())
-              : trigger.earlier().stream().anyMatch(this::wrote));
+    /** Notes whether another writer's change has replaced what the key has just written. */
+    private boolean noteOverwrite(Trigger trigger, long now) {
+      if (!running && now - wroteNanos >= Overwrites.PROMPT_NANOS) {
+        return false;
+      }
+      String fact = trigger.latest().key().text();
+      Optional<Fact<byte[]>> own = trigger.earlier().stream().filter(this::wrote).findFirst();
+      boolean undone = trigger.latest().before().isEmpty() ? deleted(fact) : own.isPresent();
+      if (undone) {
+        overwrites.add(fact, own.map(Fact::body).orElse(null), now);
+      }
+      return undone;
     }
 
     private long throttled(long due, long now) {
@@ -122,9 +125,7 @@ final class SelfWakes {
     }
   }
 
-  /** {@code kind} is the controller's own, whose changes by other writers are never delayed. */
-  SelfWakes(String owner, String kind, Scheduler time) {
-    this.kind = kind;
+  SelfWakes(String owner, Scheduler time) {
     this.owner = owner;
     this.time = time;
   }
@@ -137,12 +138,7 @@ final class SelfWakes {
     }
     if (!key.isOwn(trigger)) {
       key.otherChange = true;
-      FactKey<?> fact = trigger.latest().key();
-      if (fact.kind().name().equals(kind) || !key.isUndoneBy(trigger, now)) {
-        return OptionalLong.of(now);
-      }
-      key.overwrites.add(fact.text(), now);
-      return OptionalLong.of(key.throttled(now, now));
+      return OptionalLong.of(key.noteOverwrite(trigger, now) ? key.throttled(now, now) : now);
     }
     key.ownChange = true;
     key.progress |= trigger.earlier().stream().anyMatch(it -> it.modRevision() <= key.firstSeen);
@@ -156,8 +152,8 @@ final class SelfWakes {
     if (!key.ownChange || key.otherChange || key.failed) {
       key.inRow = 0;
       key.firstSeen = revision;
-    } else if (!key.progress) {
-      key.inRow++;
+    } else {
+      key.inRow = key.progress ? 0 : key.inRow + 1;
     }
     key.ownChange = false;
     key.otherChange = false;
