@@ -569,7 +569,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               rpcClient.epochs());
       this.informers =
           new Informers(
-              history -> ownWatches.apply(history, Duration.ZERO), scheduler, rpcClient.epochs());
+              history -> ownWatches.apply(history, Duration.ZERO), rpcClient.epochs(), replicas);
       Scheduler callbackScheduler = rpcClient.callbacks().on(scheduler);
       this.leases =
           new DefaultLeases(

@@ -42,9 +42,7 @@ public interface ReplicaBuilder {
    * newest pending state is kept. An exception counts as a refusal. The function runs on one of the
    * client's threads and may block.
    *
-   * <p>At startup it gets a file's state only if the store's does not arrive within 3 s, or is
-   * refused. Reads wait for that choice. An {@link Replica#awaitReady} that times out ends the wait
-   * for the store, and then waits up to its timeout again for the validator.
+   * <p>After a start from a file, it gets the file's state first.
    */
   ReplicaBuilder validator(Function<? super ReplicaView, Verdict> validator);
 

@@ -44,7 +44,8 @@ public interface LiveConfigBuilder<T> {
   /**
    * Keeps a copy in this directory, which is created if it is missing, so that the next process can
    * start during an outage. The parser and {@link #onChange} get the copy only if the store's
-   * version does not arrive within 3 s, or is refused.
+   * version does not arrive within 3 s, or is refused. They do not get it if the store reports that
+   * the document does not exist. A client waits once per outage.
    */
   LiveConfigBuilder<T> cache(Path directory);
 

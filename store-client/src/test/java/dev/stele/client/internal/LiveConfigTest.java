@@ -228,6 +228,51 @@ final class LiveConfigTest {
   }
 
   @Test
+  void aRestartIgnoresTheCacheIfTheDocumentIsDeleted() {
+    try (LiveConfig<Integer> config = restarted()) {
+      a().begins().events(false, delete(12, KEY.text()));
+      cluster.time.advance(Duration.ofSeconds(3));
+      assertThat(applied).isEmpty();
+      assertThatThrownBy(config::get).hasMessageContaining("config/app/all does not exist");
+      a().events(false, put(13, KEY, port("83")));
+      assertThat(applied).containsExactly(83);
+    }
+  }
+
+  @Test
+  void aClientWaitsForASilentStoreOncePerOutage() {
+    restarted().close();
+    LiveConfigBuilder<Integer> draft = draft().cache(directory);
+    try (LiveConfig<Integer> first = draft.start()) {
+      cluster.time.advance(Duration.ofSeconds(3));
+      assertThat(first.get()).isEqualTo(80);
+      draft.start().close();
+      assertThat(applied).containsExactly(80, 80);
+    }
+    try (LiveConfig<Integer> afterClose = draft.start()) {
+      assertThat(applied).containsExactly(80, 80, 80);
+      replay();
+      assertThat(afterClose.get()).isEqualTo(82);
+      applied.clear();
+      draft.start().close();
+      assertThat(applied).as("the outage is over").isEmpty();
+    }
+  }
+
+  @Test
+  void anOutageThatNoReplicaObservesIsForgotten() {
+    restarted().close();
+    LiveConfigBuilder<Integer> draft = draft().cache(directory);
+    try (LiveConfig<Integer> first = draft.start()) {
+      cluster.time.advance(Duration.ofSeconds(3));
+      assertThat(first.get()).isEqualTo(80);
+    }
+    cluster.time.advance(Duration.ofSeconds(3));
+    draft.start().close();
+    assertThat(applied).containsExactly(80);
+  }
+
+  @Test
   void closingTheClientLogsNoWarning() {
     StoreClient client = cluster.client("a:1");
     LiveConfig<Integer> config = client.config(Keys.config("quiet"), LiveConfigTest::parse).start();

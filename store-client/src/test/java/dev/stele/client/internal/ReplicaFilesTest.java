@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal;
 
+import static dev.stele.client.internal.FakeWatches.delete;
 import static dev.stele.client.internal.FakeWatches.fact;
 import static dev.stele.client.internal.FakeWatches.problem;
 import static dev.stele.client.internal.FakeWatches.put;
@@ -25,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -177,7 +179,6 @@ final class ReplicaFilesTest {
                 view ->
                     names(view).contains("bad") ? Verdict.refuse("bad is bad") : Verdict.accept());
     try (Replica replica = draft.start()) {
-      cluster.time.advance(Duration.ofSeconds(3));
       assertThat(names(replica)).containsExactly("old");
       assertThat(replica.status().passedOver().toString()).contains("bad is bad");
     }
@@ -213,6 +214,27 @@ final class ReplicaFilesTest {
       assertThat(replica.status().trouble()).isEmpty();
       a().events(false, put(11, "desired/c"));
       assertThat(names(replica)).containsExactly("a", "b", "c");
+    }
+  }
+
+  @Test
+  void aValidatorCanCompareTheStoresStatesWithTheCopy() {
+    leaveCopy();
+    cluster.a.header = cluster.a.header.toBuilder().setRevision(12).build();
+    List<List<String>> seen = new ArrayList<>();
+    ReplicaBuilder draft =
+        withCopy()
+            .validator(
+                view -> {
+                  seen.add(names(view));
+                  return view.size() < seen.get(0).size() / 2
+                      ? Verdict.refuse("lost half")
+                      : Verdict.accept();
+                });
+    try (Replica replica = draft.start()) {
+      a().begins().events(false, delete(11, "desired/a")).events(false, delete(12, "desired/b"));
+      assertThat(seen).containsExactly(List.of("a", "b"), List.of("b"), List.of());
+      assertThat(names(replica)).containsExactly("b");
     }
   }
 

@@ -87,8 +87,8 @@ final class DefaultReplica implements Replica {
 
   /** The caller cannot wait for the store any longer, so the validator gets the file now. */
   private boolean settleForFile(Duration atMost) {
-    if (!sync.startup.isWaiting() || Thread.currentThread().isInterrupted()) {
-      return false;
+    if (!publisher.isDeferring() || Thread.currentThread().isInterrupted()) {
+      return publisher.served() != null;
     }
     sync.startup.end();
     return publisher.await(null, atMost).isPresent();
@@ -102,7 +102,7 @@ final class DefaultReplica implements Replica {
   @Override
   public ReplicaView view() {
     // A loaded file must not fail a read. The validator holds the lock, and cannot wait for itself.
-    if (publisher.served() == null && sync.startup.isWaiting() && !Thread.holdsLock(publisher)) {
+    if (publisher.served() == null && publisher.isDeferring() && !Thread.holdsLock(publisher)) {
       awaitReady(Duration.ofNanos(Startup.MAX_NANOS));
     }
     DefaultReplicaView now = publisher.served();
@@ -186,6 +186,6 @@ final class DefaultReplica implements Replica {
       copyWriter.close();
     }
     publisher.close();
-    sync.startup.end();
+    sync.startup.close();
   }
 }

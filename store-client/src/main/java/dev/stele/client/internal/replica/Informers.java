@@ -9,7 +9,6 @@ import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.check.Names;
-import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.replica.Replicas.DefaultReplicaBuilder;
 import dev.stele.client.internal.replica.SharedReplicas.ReplicaKey;
 import dev.stele.client.internal.transport.EpochTracker;
@@ -43,10 +42,11 @@ public final class Informers implements AutoCloseable {
    * Creates informers whose watches come from {@code makeWatches}.
    *
    * @param client tracks the cluster and epoch of the client's own requests
+   * @param others the client's other replicas
    */
   public Informers(
-      Function<EpochTracker, Watches> makeWatches, Scheduler time, EpochTracker client) {
-    this.replicas = new Replicas(makeWatches, time, client);
+      Function<EpochTracker, Watches> makeWatches, EpochTracker client, Replicas others) {
+    this.replicas = others.withWatches(makeWatches);
     this.client = client;
   }
 

@@ -20,6 +20,7 @@ record ReplicaContext(
     EpochTracker epochs,
     ViewPublisher publisher,
     ReplicaProblems problems,
+    Outage outage,
     boolean isPrompt) {
   /** A state with all facts, as a node listed them from {@code sinceNanos} on. */
   DefaultReplicaView listed(long revision, FactTable facts, long sinceNanos) {

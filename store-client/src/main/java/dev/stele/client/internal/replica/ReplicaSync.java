@@ -109,7 +109,7 @@ final class ReplicaSync {
     this.steps = steps;
     this.copy = copy;
     this.copyWriter = copyWriter;
-    this.startup = new Startup(context.time(), context.publisher());
+    this.startup = new Startup(context.time(), context.publisher(), context.outage());
     this.published = published;
     this.progress = progress;
     this.name = name;
@@ -120,6 +120,7 @@ final class ReplicaSync {
         () -> {
           copy.flatMap(DiskCopy::load).ifPresent(this::beginWithCopy);
           checkForNewer();
+          startup.skipDuringOutage();
           follow();
         });
   }
@@ -306,6 +307,7 @@ final class ReplicaSync {
   /** The watch has caught up, and has offered that state. */
   void isHealthy() {
     failures.set(0);
+    startup.storeResponded();
     startup.end();
     context.publisher().afterOffers(this::caughtUp);
   }
@@ -337,6 +339,8 @@ final class ReplicaSync {
       return;
     }
     failures.incrementAndGet();
+    // A watch retries an unavailable store by itself, so only a response ends it.
+    startup.storeResponded();
     if (cause instanceof ForbiddenException) {
       startup.end();
     }
@@ -433,7 +437,9 @@ final class ReplicaSync {
       this.sync = sync;
       this.named = named;
       this.acceptsOldState =
-          !context.isPrompt() && !sync.startup.isWaiting() && context.publisher().served() == null;
+          !context.isPrompt()
+              && !context.publisher().isDeferring()
+              && context.publisher().served() == null;
       this.seen = base;
       this.facts = base == null ? FactTable.EMPTY : base.facts();
     }
@@ -528,6 +534,9 @@ final class ReplicaSync {
 
     private void show(DefaultReplicaView view) {
       seen = view;
+      if (!shown) {
+        sync.startup.storeResponded();
+      }
       shown = true;
       if (sync.admit(this)) {
         context.publisher().offer(view, named ? watch : null);

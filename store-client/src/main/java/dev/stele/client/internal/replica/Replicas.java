@@ -46,15 +46,30 @@ public final class Replicas implements AutoCloseable {
   private final Function<EpochTracker, Watches> makeWatches;
   private final Scheduler time;
   private final EpochTracker client;
+  private final Outage outage;
   private final Set<DefaultReplica> open = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
   /** The replicas of one client. */
   public Replicas(
       Function<EpochTracker, Watches> makeWatches, Scheduler time, EpochTracker client) {
+    this(makeWatches, time, client, new Outage(time));
+  }
+
+  private Replicas(
+      Function<EpochTracker, Watches> makeWatches,
+      Scheduler time,
+      EpochTracker client,
+      Outage outage) {
+    this.outage = outage;
     this.client = client;
     this.makeWatches = makeWatches;
     this.time = time;
+  }
+
+  /** A separate group of the same client's replicas, which shares what is known of an outage. */
+  Replicas withWatches(Function<EpochTracker, Watches> other) {
+    return new Replicas(other, time, client, outage);
   }
 
   /** Prepares a replica. */
@@ -188,11 +203,13 @@ public final class Replicas implements AutoCloseable {
               check == null
                   ? null
                   : view -> running.get("validate a new state", () -> check.apply(view)),
+              check instanceof StateApplier applier ? applier.withdrawsFile() : null,
               time,
               serialExecutor(watches, problems, About.STORE),
               copyWriter == null ? onSwitch : onSwitch.andThen(copyWriter::changed));
       ReplicaContext context =
-          new ReplicaContext(selection, limit, slim, time, epochs, publisher, problems, prompt);
+          new ReplicaContext(
+              selection, limit, slim, time, epochs, publisher, problems, replicas.outage, prompt);
       ReplicaSync sync =
           new ReplicaSync(
               context,

@@ -20,12 +20,15 @@ final class Startup {
 
   private final Scheduler time;
   private final ViewPublisher publisher;
+  private final Outage outage;
   private final AtomicBoolean ending = new AtomicBoolean();
   private final CountDownLatch over = new CountDownLatch(1);
   private volatile Runnable onEnd = () -> {};
   private volatile boolean fromFile;
+  private boolean expectsResponse = true;
 
-  Startup(Scheduler time, ViewPublisher publisher) {
+  Startup(Scheduler time, ViewPublisher publisher, Outage outage) {
+    this.outage = outage;
     this.publisher = publisher;
     this.time = time;
   }
@@ -49,19 +52,53 @@ final class Startup {
 
   void endAfter(long nanos) {
     if (isWaiting()) {
-      time.schedule(nanos, this::end);
+      time.schedule(nanos, this::timeOut);
     }
+  }
+
+  private void timeOut() {
+    synchronized (this) {
+      if (expectsResponse) {
+        outage.observedBy(this);
+      }
+    }
+    end();
+  }
+
+  /** Call once the files are loaded. */
+  void skipDuringOutage() {
+    if (isWaiting() && outage.isOngoing()) {
+      end();
+    }
+  }
+
+  synchronized void storeResponded() {
+    expectsResponse = false;
+    outage.end();
+  }
+
+  void close() {
+    synchronized (this) {
+      expectsResponse = false;
+      outage.closed(this);
+    }
+    end();
   }
 
   /** The wait is over once the publisher has chosen a state. */
   void end() {
     if (ending.compareAndSet(false, true)) {
-      publisher.release(
-          () -> {
-            over.countDown();
-            onEnd.run();
-          });
+      if (fromFile) {
+        publisher.release(this::finish);
+      } else {
+        finish();
+      }
     }
+  }
+
+  private void finish() {
+    over.countDown();
+    onEnd.run();
   }
 
   /** Waits for the end. An interrupt ends this call, and stays set. */

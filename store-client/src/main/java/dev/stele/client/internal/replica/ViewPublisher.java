@@ -22,6 +22,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,12 +37,14 @@ final class ViewPublisher {
   static final long AGAIN_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final @Nullable Function<? super ReplicaView, Verdict> validator;
+  private final @Nullable Predicate<ReplicaView> withdrawsFile;
   private final Scheduler time;
   private final SerialExecutor serialExecutor;
   private final Consumer<DefaultReplicaView> onSwitch;
   private final AtomicBoolean retrying = new AtomicBoolean();
   private final Deque<Fallback> fallbacks = new ConcurrentLinkedDeque<>();
   private volatile boolean holding;
+  private volatile boolean deferring;
   private volatile @Nullable DefaultReplicaView served;
   private volatile @Nullable Offer newest;
   private volatile CompletableFuture<@Nullable Void> change = new ClientFuture<>();
@@ -58,14 +61,17 @@ final class ViewPublisher {
   /**
    * No state yet.
    *
+   * @param withdrawsFile null unless the validator is a {@link StateApplier}
    * @param onSwitch called with each state that readers see from now on
    */
   ViewPublisher(
       @Nullable Function<? super ReplicaView, Verdict> validator,
+      @Nullable Predicate<ReplicaView> withdrawsFile,
       Scheduler time,
       SerialExecutor serialExecutor,
       Consumer<DefaultReplicaView> onSwitch) {
     this.validator = validator;
+    this.withdrawsFile = withdrawsFile;
     this.time = time;
     this.serialExecutor = serialExecutor;
     this.onSwitch = onSwitch;
@@ -93,23 +99,35 @@ final class ViewPublisher {
     serialExecutor.postReplaceable(this::evaluateNewest);
   }
 
-  /** Until {@link #release}, offers only replace each other, so history is not replayed. */
+  /**
+   * Until {@link #release}, offers only replace each other, so history is not replayed. A user's
+   * validator is exempt, because it may compare each state with the previous one.
+   */
   void hold() {
-    holding = true;
+    holding = validator == null || withdrawsFile != null;
   }
 
   /**
-   * Keeps a file from the validator, which may act on it, until {@link #release}.
+   * Keeps a file from a {@link StateApplier} until {@link #release}.
    *
    * @return false if there is no reason to, and the caller must evaluate it
    */
   synchronized boolean defer(DefaultReplicaView file, Consumer<String> onRefusal) {
-    return holding && validator != null && fallbacks.offerFirst(new Fallback(file, onRefusal));
+    if (!holding || withdrawsFile == null) {
+      return false;
+    }
+    deferring = true;
+    return fallbacks.offerFirst(new Fallback(file, onRefusal));
+  }
+
+  /** Whether a file is loaded, and the choice between it and the store's state is still open. */
+  boolean isDeferring() {
+    return deferring && !closed;
   }
 
   /** Takes the newest offer, or a deferred file if there is no offer or it is refused. */
   void release(Runnable then) {
-    if (!holding || closed) {
+    if (closed) {
       then.run();
       return;
     }
@@ -121,11 +139,17 @@ final class ViewPublisher {
   }
 
   private synchronized void chooseFirstState() {
+    if (!holding) {
+      return;
+    }
     holding = false;
     if (!closed) {
       evaluateNewest();
     }
     Refusal ofStore = refusal;
+    if (ofStore != null && withdrawsFile != null && withdrawsFile.test(ofStore.view)) {
+      fallbacks.clear();
+    }
     for (Fallback next = fallbacks.poll(); next != null; next = fallbacks.poll()) {
       if (served == null && !closed) {
         evaluate(next.file).ifPresent(next.onRefusal);
@@ -134,6 +158,7 @@ final class ViewPublisher {
     if (ofStore != null) {
       refusal = ofStore;
     }
+    deferring = false;
   }
 
   /** Runs {@code action} once the states offered so far are accepted or refused. */

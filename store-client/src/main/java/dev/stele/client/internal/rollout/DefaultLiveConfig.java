@@ -10,6 +10,7 @@ import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.ApplicationCode.Outcome;
 import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.replica.StateApplier;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.replica.Replica;
 import dev.stele.client.replica.ReplicaBuilder;
@@ -46,7 +47,7 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
     this.key = draft.key;
     this.parser = draft.parser;
     this.change = draft.change;
-    this.replica = replica.validator(this::take).start();
+    this.replica = replica.validator(new StateApplier(this::take, this::isDeleted)).start();
   }
 
   /** Returns a builder for a live configuration. */
@@ -55,6 +56,11 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
       FactKey<ConfigDocument> key,
       LiveConfigBuilder.Parser<? extends T> parser) {
     return new Builder<>(client, key, parser);
+  }
+
+  /** The replica selects only the key. This decodes nothing, so it cannot throw. */
+  private boolean isDeleted(ReplicaView view) {
+    return view.size() == 0;
   }
 
   /** The replica validates one state at a time. */
