@@ -192,6 +192,22 @@ final class FinishedJobsTest {
   }
 
   @Test
+  void anAddThatCannotFitRemovesNothing() throws Exception {
+    Calls.await(store.claims().define("sent", Pool.listed()));
+    putRetired("sent/", 100);
+    Calls.await(
+        store
+            .facts()
+            .put(Keys.claim("sent/_removed/epoch"), new Claim("", 0, Claim.State.RETIRED)));
+    List<String> items = IntStream.range(0, 5_000).mapToObj(i -> "n" + i).toList();
+    try (StoreClient producer = PatientClient.connect(cluster)) {
+      assertThatThrownBy(() -> Calls.await(producer.claims().add("new", items)))
+          .isInstanceOf(LimitExceededException.class);
+    }
+    assertThat(items("sent")).hasSize(100);
+  }
+
+  @Test
   void aFullKindWithoutFinishedJobsNamesTheRemedy() throws Exception {
     Calls.await(store.claims().define("vms", Pool.listed()));
     for (int i = 0; i < 10; i++) {

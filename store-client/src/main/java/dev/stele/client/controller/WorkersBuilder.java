@@ -32,9 +32,9 @@ public interface WorkersBuilder {
 
   /**
    * Sets how long a failing job is retried; 90 s by default. Choose more than the longest outage of
-   * what the jobs call. If an attempt that starts after this time fails too, the item is given up:
-   * it is retired, and the fact {@code control/failed/POOL/ITEM} records the cause. See {@link
-   * dev.stele.client.Claims#retry(String)}.
+   * what the jobs call. Time in which a retry waits for its turn does not count. If an attempt that
+   * starts after this time fails too, the item is given up: it is retired, and the fact {@code
+   * control/failed/POOL/ITEM} records the cause. See {@link dev.stele.client.Claims#retry(String)}.
    *
    * @throws IllegalArgumentException if it is negative
    */
@@ -45,7 +45,8 @@ public interface WorkersBuilder {
   /**
    * Gives an item up after this many attempts in one process, however little time they took: with
    * the default backoff, three take 150 ms. This replaces the default of {@link #retryFor}. If both
-   * are set, the first limit that is reached applies.
+   * are set, the first limit that is reached applies. Unless {@link #backoff} is set, the item
+   * keeps its worker slot between attempts, so items stay in order.
    *
    * @throws IllegalArgumentException if it is less than 1
    */

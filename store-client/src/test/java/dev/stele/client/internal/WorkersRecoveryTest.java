@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Job;
 import dev.stele.client.controller.Problem;
+import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.internal.SimulatedFaults.Right;
@@ -22,6 +23,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -153,6 +155,96 @@ final class WorkersRecoveryTest {
     passSeconds(seconds);
     assertThat(ran).hasSize(100);
     assertThat(Duration.ofNanos(last[0] - begin)).isLessThan(Duration.ofSeconds(seconds));
+  }
+
+  @Test
+  void theWaitForASlotIsNotPartOfTheRetryPeriod() {
+    addUpTo(100);
+    long begin = cluster.time.nanoTime();
+    Workers workers =
+        draft()
+            .start(
+                job -> {
+                  long second = (cluster.time.nanoTime() - begin) / 1_000_000_000L;
+                  if (second < 60 || (second >= 105 && second < 110)) {
+                    throw new IOException("connection refused");
+                  }
+                  life.take(1_000_000_000L);
+                  ran.add(job.item());
+                });
+    passSeconds(200);
+    assertThat(workers.status().givenUp()).isZero();
+    assertThat(ran).hasSize(100);
+  }
+
+  @Test
+  void aBrokenProcessLeavesItsItemsToAHealthyOneUntilItRecovers() {
+    addUpTo(100);
+    AtomicBoolean full = new AtomicBoolean(true);
+    Workers broken =
+        draft()
+            .concurrency(4)
+            .start(
+                job -> {
+                  if (full.get()) {
+                    throw new IOException("no space left on device");
+                  }
+                });
+    draft()
+        .start(
+            job -> {
+              life.take(1_000_000_000L);
+              ran.add(job.item());
+            });
+    for (int i = 0; i < 1_200 && ran.size() < 100; i++) {
+      passNanos(100_000_000L);
+    }
+    assertThat(broken.status().givenUp()).isZero();
+    assertThat(ran).hasSize(100).doesNotHaveDuplicates();
+    assertThat(broken.status().problems().toString()).contains("no space left on device");
+
+    full.set(false);
+    addUpTo(20);
+    passSeconds(10);
+    assertThat(store.pool.open()).allMatch(item -> item.contains("RETIRED"));
+    assertThat(ran).as("the healthy process no longer does them all").hasSizeLessThan(110);
+    assertThat(broken.status().healthy()).isTrue();
+  }
+
+  @Test
+  void twoProcessesGiveUpBadJobsAndFinishTheRest() {
+    addUpTo(60);
+    Worker worker =
+        job -> {
+          if (Integer.parseInt(job.item().split("-", -1)[0]) <= 40) {
+            throw new IOException("no picture");
+          }
+          life.take(100_000_000L);
+          ran.add(job.item());
+        };
+    Workers first = draft().start(worker);
+    Workers second = draft().start(worker);
+    passSeconds(20);
+    assertThat(ran).hasSize(20);
+    passSeconds(220);
+    assertThat(first.status().givenUp() + second.status().givenUp()).isEqualTo(40);
+  }
+
+  @Test
+  void countedAttemptsKeepTheOrderOfItems() {
+    addUpTo(3);
+    draft()
+        .attempts(5)
+        .start(
+            job -> {
+              note(job);
+              life.take(200_000_000L);
+              if (job.item().equals("1") && job.attempt() < 4) {
+                throw new IOException("timeout");
+              }
+            });
+    passSeconds(5);
+    assertThat(ran).containsExactly("1.1", "1.2", "1.3", "1.4", "2.1", "3.1");
   }
 
   @Test

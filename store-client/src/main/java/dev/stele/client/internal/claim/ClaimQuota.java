@@ -84,7 +84,8 @@ public final class ClaimQuota {
    * remove are left to their own workers, and no younger ones go in their place.
    *
    * @param jobPools pools that hold jobs even if they have no floor
-   * @param adding claims that are being added; they need room, and must not be removed
+   * @param adding claims that are being added; they need room, and must not be removed. If they
+   *     cannot fit anyway, nothing is removed
    * @return false if another writer came between
    */
   public CompletableFuture<Boolean> makeRoom(
@@ -124,7 +125,13 @@ public final class ClaimQuota {
                             : ClientFuture.failed(failure));
       }
     }
-    return read.thenCompose(done -> remove(finished, all - (long) (quota * TARGET), removals));
+    return read.thenCompose(
+        done -> {
+          long removable = finished.stream().filter(it -> removals.containsKey(pool(it))).count();
+          return !adding.isEmpty() && all - removable > quota
+              ? ClientFuture.completed(true)
+              : remove(finished, all - (long) (quota * TARGET), removals);
+        });
   }
 
   private CompletableFuture<Boolean> remove(

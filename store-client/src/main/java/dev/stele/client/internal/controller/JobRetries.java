@@ -53,8 +53,9 @@ record JobRetries(
   /**
    * Whether to give a job up.
    *
-   * @param failingNanos from the first failure to the start of the last attempt. One that started
-   *     earlier may have been waiting for a service that is back by now
+   * @param failingNanos from the first failure to the start of the last attempt, without waits for
+   *     a slot. An attempt that started earlier may have been waiting for a service that is back by
+   *     now
    */
   boolean isExhausted(int failures, long failingNanos) {
     if (attempts != null && failures >= attempts) {
@@ -65,6 +66,11 @@ record JobRetries(
     return limit != null
         && failures >= WorkersBuilder.DEFAULT_ATTEMPTS
         && failingNanos >= ApplicationCode.nanos(limit);
+  }
+
+  /** Whether an item keeps its slot during every backoff, as programs before 1.2 expect. */
+  boolean keepsOrder() {
+    return attempts != null && maxBackoff == null;
   }
 
   /** The backoff after this many consecutive failures. */

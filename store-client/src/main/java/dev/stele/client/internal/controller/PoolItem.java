@@ -64,7 +64,10 @@ final class PoolItem implements Job {
   private final AtomicBoolean queued = new AtomicBoolean();
 
   private volatile Wait wait;
+
+  /** The time of the first failure, plus all the time that retries have waited for their turn. */
   private volatile long firstFailureNanos;
+
   private volatile long dueNanos;
 
   /** At least the number of owners since the item was added or last retired. */
@@ -97,6 +100,9 @@ final class PoolItem implements Job {
 
     /** A job has returned. */
     void succeeded();
+
+    /** A job has thrown. */
+    void failed(PoolItem item, String reason);
 
     /** An item is given up. */
     void gaveUp(String reason);
@@ -287,9 +293,9 @@ final class PoolItem implements Job {
     }
     setting.steps().failed(finishStep(), failure);
     long now = setting.time().nanoTime();
-    if (attempt() == 1) {
-      firstFailureNanos = now;
-    }
+    long sinceNanos = attempt() == 1 ? now : firstFailureNanos + Math.max(0, startNanos - dueNanos);
+    firstFailureNanos = sinceNanos;
+    owner.failed(this, ApplicationCode.text(failure));
     if (setting.retries().isExhausted(attempt(), startNanos - firstFailureNanos)) {
       giveUp(ApplicationCode.text(failure));
       return;
@@ -297,7 +303,8 @@ final class PoolItem implements Job {
     long pause = setting.retries().backoffNanos(attempt(), setting.time().random());
     waitFor("the backoff before attempt " + attempts.incrementAndGet());
     dueNanos = now + pause;
-    if (Math.max(pause, now - startNanos) > SHORT_BACKOFF_NANOS) {
+    if (!setting.retries().keepsOrder()
+        && Math.max(pause, now - startNanos) > SHORT_BACKOFF_NANOS) {
       owner.backsOff(this, now - startNanos);
     }
     backOff(pause);

@@ -53,6 +53,9 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
   private static final long MAX_YIELD_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+  /** A {@linkplain FailureStreak#isSuspect suspect} process takes one item in this time. */
+  private static final long PROBE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
   private static final String TAKE = "take an item";
 
   private final Setting setting;
@@ -86,10 +89,30 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     if (now == null) {
       return;
     }
+    if (changes.stream().anyMatch(change -> isFinishedByAnother(change, now.term))) {
+      streak.anotherFinished();
+      now.handOver();
+    }
     if (now.limit != null || changes.stream().anyMatch(PoolWorkers::isIdle)) {
       now.mayHaveItems();
     }
     now.finished.changed(changes.size());
+  }
+
+  private static boolean isFinishedByAnother(Change change, Term term) {
+    try {
+      return change
+              .after(Kinds.CLAIM)
+              .filter(claim -> claim.body().state() == Claim.State.RETIRED)
+              .isPresent()
+          && change
+              .before(Kinds.CLAIM)
+              .flatMap(Fact::lease)
+              .filter(lease -> !lease.equals(term.lease().ref()))
+              .isPresent();
+    } catch (IllegalArgumentException unreadable) {
+      return false;
+    }
   }
 
   private static boolean isIdle(Change change) {
@@ -186,6 +209,9 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     private boolean exhausted;
     private boolean ending;
 
+    /** This process is suspect, and has recently asked for an item. */
+    private boolean probing;
+
     /** A request for an item had an unknown outcome: the lease may own claims without a job. */
     private boolean unsure;
 
@@ -227,7 +253,27 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     }
 
     private synchronized boolean mayAsk() {
-      return !ending && !asking && !exhausted && rejected.isEmpty() && parked.size() < MAX_PARKED;
+      return !ending
+          && !asking
+          && !exhausted
+          && rejected.isEmpty()
+          && parked.size() < MAX_PARKED
+          && !(probing && streak.isSuspect());
+    }
+
+    /** Leaves the failing items to other processes if this one is suspect. */
+    void handOver() {
+      if (streak.isSuspect()) {
+        releasable().forEach(released::release);
+      }
+    }
+
+    private void endProbe() {
+      handOver();
+      synchronized (this) {
+        probing = false;
+      }
+      fill();
     }
 
     private synchronized @Nullable PoolItem nextDue() {
@@ -248,6 +294,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       for (PoolItem item = nextDue(); item != null; item = nextDue()) {
         item.proceed();
       }
+      boolean probe;
       synchronized (this) {
         if (!mayAsk() || isFull()) {
           return;
@@ -255,12 +302,17 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         asking = true;
         // Until the answer, or a change, says otherwise.
         exhausted = true;
+        probe = !probing && streak.isSuspect();
+        probing |= probe;
+      }
+      if (probe) {
+        setting.time().schedule(PROBE_NANOS, this::endProbe);
       }
       setting.steps().retry(TAKE, this::take, this::isAnswer).whenComplete((it, e) -> taken(it));
     }
 
     private CompletableFuture<ClaimHandle> take() {
-      Fact<Claim> chosen = released.choose(!retriesYield()).orElse(null);
+      Fact<Claim> chosen = released.choose(!retriesYield() && !streak.isSuspect()).orElse(null);
       if (chosen == null) {
         return setting.claims().next(setting.pool(), term.lease());
       }
@@ -311,14 +363,14 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       } else if (item != null) {
         item.start();
       } else if (limit != null) {
-        releasable().ifPresent(released::makeRoom);
+        releasable().stream().findFirst().ifPresent(released::makeRoom);
       }
       releaseOrphans();
       fill();
     }
 
-    private synchronized Optional<PoolItem> releasable() {
-      return items.stream().filter(it -> parked.contains(it) && it.isReleasable()).findFirst();
+    private synchronized List<PoolItem> releasable() {
+      return items.stream().filter(it -> parked.contains(it) && it.isReleasable()).toList();
     }
 
     /** Releases claims that the store granted but whose responses this process never received. */
@@ -407,6 +459,14 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     }
 
     @Override
+    public void failed(PoolItem item, String reason) {
+      // Counted attempts all take place in one process.
+      if (item.attempt() == 1 && setting.retries().attempts() == null) {
+        streak.failed(reason);
+      }
+    }
+
+    @Override
     public void gaveUp(String reason) {
       streak.gaveUp(reason);
     }
@@ -459,6 +519,8 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
           waits.add("the store to hand out an item");
         } else if (exhausted) {
           waits.add(why == null ? "an idle item" : "capacity in the pool: " + why);
+        } else if (probing && streak.isSuspect()) {
+          waits.add("a pause to end, because its jobs fail while other processes finish theirs");
         } else if (parked.size() >= MAX_PARKED) {
           waits.add("one of " + parked.size() + " failing items to end, before it takes more");
         }

@@ -16,8 +16,8 @@ import java.util.stream.Collectors;
 
 /**
  * Failed items that this process has released, because the pool's limit on owned claims kept it
- * from taking others. The store would hand them out first again, so while there are any, the next
- * item is chosen from the cache. Thread-safe.
+ * from taking others, or because other processes may do better. The store would hand them out first
+ * again, so while there are any, the next item is chosen from the cache. Thread-safe.
  */
 final class ReleasedItems {
   private final Setting setting;
@@ -33,9 +33,16 @@ final class ReleasedItems {
   void makeRoom(PoolItem item) {
     if (released.size() < PoolWorkers.MAX_PARKED
         && open().stream().anyMatch(claim -> isNew(claim) && !claim.key().equals(item.key()))) {
-      released.put(item.key(), item.failures());
-      item.release();
+      release(item);
     }
+  }
+
+  /** Releases an item that waits for a retry. */
+  void release(PoolItem item) {
+    if (released.size() < PoolWorkers.MAX_PARKED) {
+      released.put(item.key(), item.failures());
+    }
+    item.release();
   }
 
   /** This process owns an item, perhaps again. */
