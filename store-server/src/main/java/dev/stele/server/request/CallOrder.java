@@ -59,11 +59,13 @@ public final class CallOrder {
 
   private static final class Last {
     private final long sequence;
+    private final @Nullable Object request;
 
     /** Null if another attempt may run. */
     private volatile @Nullable CompletableFuture<?> result;
 
-    Last(long sequence, CompletableFuture<?> result) {
+    Last(long sequence, @Nullable Object request, CompletableFuture<?> result) {
+      this.request = request;
       this.sequence = sequence;
       this.result = result;
     }
@@ -126,13 +128,27 @@ public final class CallOrder {
    * @return {@code own} if the caller must run the attempt and complete it, the result of another
    *     attempt of the same call, or empty if a later call has overtaken it
    */
-  @SuppressWarnings("unchecked") // see subject
-  public synchronized <T> Optional<CompletableFuture<T>> admit(
+  public <T> Optional<CompletableFuture<T>> admit(
       Tag tag, Object subject, CompletableFuture<T> own, Predicate<T> isFinal) {
+    return admit(tag, subject, null, own, isFinal);
+  }
+
+  /** The same, but a call that an equal {@code request} has overtaken gets that one's result. */
+  @SuppressWarnings("unchecked") // equal subjects have results of the same type
+  public synchronized <T> Optional<CompletableFuture<T>> admit(
+      Tag tag,
+      Object subject,
+      @Nullable Object request,
+      CompletableFuture<T> own,
+      Predicate<T> isFinal) {
     Subject key = new Subject(tag.client(), subject);
     Last last = current.calls().getOrDefault(key, previous.calls().get(key));
-    if (!isValid(tag) || (last != null && last.sequence > tag.sequence())) {
+    if (!isValid(tag)) {
       return Optional.empty();
+    }
+    if (last != null && last.sequence > tag.sequence()) {
+      boolean same = request != null && request.equals(last.request);
+      return Optional.ofNullable(same ? (CompletableFuture<T>) last.result : null);
     }
     CompletableFuture<?> earlier =
         last != null && last.sequence == tag.sequence() ? last.result : null;
@@ -141,7 +157,7 @@ public final class CallOrder {
       current.calls().put(key, last);
       return Optional.of((CompletableFuture<T>) earlier);
     }
-    Last next = new Last(tag.sequence(), own);
+    Last next = new Last(tag.sequence(), request, own);
     current.calls().put(key, next);
     CompletableFuture<T> unused =
         own.whenComplete(

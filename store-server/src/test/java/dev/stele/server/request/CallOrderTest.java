@@ -50,6 +50,17 @@ final class CallOrderTest {
   }
 
   @Test
+  void callThatAnEqualRequestOvertookGetsItsResult() {
+    long ticket = ticket();
+    CompletableFuture<String> later = CompletableFuture.completedFuture("later");
+    CompletableFuture<String> own = new CompletableFuture<>();
+    Tag late = new Tag(ticket, 1, 1);
+    assertThat(order.admit(new Tag(ticket, 1, 2), "a", "add", later, it -> true)).contains(later);
+    assertThat(order.admit(late, "a", "add", own, it -> true)).contains(later);
+    assertThat(order.admit(late, "a", "remove", own, it -> true)).isEmpty();
+  }
+
+  @Test
   void newTermRefusesEarlierTickets() {
     Tag tag = new Tag(ticket(), 1, 1);
     term++;

@@ -419,10 +419,13 @@ public final class ClusterService {
   private CompletableFuture<CallResult<ChangeResponse>> changeInOrder(
       Call call, Membership.Change change, CallOrder.Tag tag) {
     CompletableFuture<CallResult<ChangeResponse>> own = new CompletableFuture<>();
-    // A transfer undoes one to any other node.
-    String subject = change instanceof Membership.Transfer ? "" : change.id();
+    // A transfer undoes one to any other node. A promotion undoes no other change.
+    Object subject =
+        change instanceof Membership.Transfer
+            ? ""
+            : change instanceof Membership.Promote ? change : change.id();
     Optional<CompletableFuture<CallResult<ChangeResponse>>> result =
-        requests.order().admit(tag, subject, own, CallResult.Given.class::isInstance);
+        requests.order().admit(tag, subject, change, own, CallResult.Given.class::isInstance);
     if (result.equals(Optional.of(own))) {
       CallOrder.run(own, () -> changeHere(call, change));
     }
