@@ -72,7 +72,7 @@ final class AwaitedWatchTest {
   }
 
   @Test
-  void sendsNoProbeOnceNobodyWaits() {
+  void probesStopAfterTheLastWait() {
     CompletableFuture<?> wait = informer().atLeast(11);
     watched().watches.last().begins().page(10, true);
     wait.cancel(true);

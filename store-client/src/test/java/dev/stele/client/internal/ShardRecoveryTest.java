@@ -360,7 +360,7 @@ final class ShardRecoveryTest {
   }
 
   @Test
-  void aTermThatWaitsForItsCacheOrForARenewalSaysSo() {
+  void statusListsATermThatWaitsForItsCacheOrARenewal() {
     Instance old = new Instance(3, 0, "");
     Instance next = new Instance(3, 0, "");
     watchesStall = true;

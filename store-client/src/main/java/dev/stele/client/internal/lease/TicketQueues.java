@@ -23,7 +23,10 @@ public final class TicketQueues implements AutoCloseable {
 
   final Locks locks;
 
-  /** The requests for waiters' tickets. Whoever removes one decides whether its lease is kept. */
+  /**
+   * The requests for waiters' tickets. The thread that removes one decides whether its lease is
+   * kept.
+   */
   final Set<CompletableFuture<LeaseHandle>> waiting = ConcurrentHashMap.newKeySet();
 
   private final Watches watches;

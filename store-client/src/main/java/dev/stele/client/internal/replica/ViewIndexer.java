@@ -98,7 +98,7 @@ final class ViewIndexer {
     return hasLeftovers || view.broken().size() > 0;
   }
 
-  /** Builds the view anew if a function that threw succeeds now. */
+  /** Rebuilds the view if a function that threw succeeds now. */
   DefaultInformerView retry(DefaultInformerView view, DefaultReplicaView state) {
     boolean rebuilds = hasLeftovers;
     for (Fact<byte[]> fault : view.broken()) {
