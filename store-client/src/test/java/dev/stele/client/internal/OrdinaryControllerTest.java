@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.client.Expect;
 import dev.stele.client.FactKey;
+import dev.stele.client.Keys;
 import dev.stele.client.Operation;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
@@ -177,6 +178,24 @@ final class OrdinaryControllerTest {
     assertThat(owner.status().failing()).isEmpty();
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"app/web", "status/web"})
+  void requestsThroughOneFactAreNotSlowed(String inbox) {
+    apps()
+        .owns(STATUS, "")
+        .start(
+            pass -> {
+              pass.delete(Keys.raw(inbox));
+              return Next.done();
+            });
+    advanceSeconds(2);
+    for (int i = 0; i < 30; i++) {
+      store.write(inbox, inbox.startsWith("app/") ? "request" : "request " + i);
+      advance(TimeUnit.MILLISECONDS.toNanos(200));
+      assertThat(keys(inbox)).isEmpty();
+    }
+  }
+
   @Test
   void twoValuesForOneActionAreRejected() {
     Controller controller =
@@ -255,16 +274,18 @@ final class OrdinaryControllerTest {
     Controller controller =
         apps()
             .effects()
+            .owns(STATUS, "")
             .start(
                 pass -> {
+                  FactKey<String> status = FactKey.of(STATUS, "web");
                   if (pass.fact().isPresent()) {
-                    pass.oncePerFact("rent-" + pass.fact().get().body(), id -> seen.add("rent"));
-                  } else if (failing) {
-                    return Next.after(Duration.ofSeconds(1));
-                  } else {
+                    String action = "rent-" + pass.fact().get().body();
+                    pass.put(status, pass.oncePerFact(action, id -> seen.add("rent")));
+                  } else if (!failing) {
                     seen.add("release");
+                    pass.delete(status);
                   }
-                  return Next.done();
+                  return Next.after(Duration.ofSeconds(1));
                 });
     write("app/web", "east");
     failing = true;

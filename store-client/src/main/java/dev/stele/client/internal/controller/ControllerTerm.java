@@ -120,7 +120,7 @@ final class ControllerTerm<T> {
     this.mandate = mandate;
     this.queue = context.queues().get();
     this.states = new KeyStates(context.spec().name(), context.time());
-    this.selfWakes = new SelfWakes(context.owner(), context.time());
+    this.selfWakes = new SelfWakes(context.owner(), context.spec().kind().name(), context.time());
     this.steps = new BackgroundSteps(context.owner(), context.time());
     this.origin = context.time().nanoTime();
   }

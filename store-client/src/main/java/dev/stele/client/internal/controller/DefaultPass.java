@@ -189,8 +189,13 @@ final class DefaultPass<T> implements Pass<T> {
     // The new fact keeps the children.
     fact = Optional.empty();
     Next cleanup = reconciler.reconcile(this);
-    if (!Next.done().equals(cleanup)) {
-      String why = "the fact was created again, and waits for the cleanup of the deleted one";
+    // A reconciler may return Next.after for every key, so only a leftover shows unfinished work.
+    boolean leftover =
+        spec.sources().ownedBy(key.name()).anyMatch(it -> writes.get(it).isPresent());
+    if (cleanup.stuck().isPresent() || (cleanup.in().isPresent() && leftover)) {
+      String why =
+          "the fact was created again, and waits for the cleanup of the deleted one: delete its"
+              + " owned facts, or return Next.done()";
       return new Next(cleanup.in(), cleanup.stuck().or(() -> Optional.of(why)));
     }
     forgetEffects();

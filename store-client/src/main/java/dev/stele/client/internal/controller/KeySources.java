@@ -71,6 +71,14 @@ final class KeySources {
     sources.add(new Source(selected, namePrefix, Children::ownerOf, null));
   }
 
+  /** The facts that {@code owns} selects for a key, other than its own. */
+  Stream<FactKey<byte[]>> ownedBy(String name) {
+    return ownedKinds.stream()
+        .filter(owned -> !owned.name().equals(kind.name()))
+        .map(owned -> Keys.raw(owned.name() + "/" + name))
+        .filter(key -> selects(key.text()));
+  }
+
   List<FactKind<?>> childKinds() {
     return childKinds;
   }

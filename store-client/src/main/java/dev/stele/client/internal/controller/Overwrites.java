@@ -28,14 +28,14 @@ final class Overwrites {
 
   private record Rounds(int checksum, int count) {}
 
-  /** Another writer has undone the key's write of this fact; {@code body} is null for a delete. */
-  void add(String fact, byte @Nullable [] body, long now) {
+  /** Another writer has replaced the key's write of this fact. A null body is a delete. */
+  void add(String fact, byte @Nullable [] own, byte @Nullable [] other, long now) {
     if (isQuiet(now)) {
       rounds.clear();
     }
     if (rounds.size() < MAX_FACTS || rounds.containsKey(fact)) {
       lastNanos = now;
-      int checksum = Arrays.hashCode(body);
+      int checksum = Arrays.deepHashCode(new byte[][] {own, other});
       Rounds old = rounds.get(fact);
       int count = old != null && old.checksum() == checksum ? old.count() + 1 : 1;
       rounds.put(fact, new Rounds(checksum, count));

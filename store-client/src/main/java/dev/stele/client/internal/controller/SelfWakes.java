@@ -35,6 +35,7 @@ final class SelfWakes {
   private static final Log LOG = Log.of(SelfWakes.class);
 
   private final String owner;
+  private final String kind;
   private final Scheduler time;
   private final Map<String, KeyState> keys = new HashMap<>();
 
@@ -101,7 +102,8 @@ final class SelfWakes {
       Optional<Fact<byte[]>> own = trigger.earlier().stream().filter(this::wrote).findFirst();
       boolean undone = trigger.latest().before().isEmpty() ? deleted(fact) : own.isPresent();
       if (undone) {
-        overwrites.add(fact, own.map(Fact::body).orElse(null), now);
+        byte[] other = trigger.latest().after().map(Fact::body).orElse(null);
+        overwrites.add(fact, own.map(Fact::body).orElse(null), other, now);
       }
       return undone;
     }
@@ -125,7 +127,9 @@ final class SelfWakes {
     }
   }
 
-  SelfWakes(String owner, Scheduler time) {
+  /** {@code kind} is the controller's own, whose changes by other writers are never delayed. */
+  SelfWakes(String owner, String kind, Scheduler time) {
+    this.kind = kind;
     this.owner = owner;
     this.time = time;
   }
@@ -138,7 +142,9 @@ final class SelfWakes {
     }
     if (!key.isOwn(trigger)) {
       key.otherChange = true;
-      return OptionalLong.of(key.noteOverwrite(trigger, now) ? key.throttled(now, now) : now);
+      boolean undone =
+          !trigger.latest().key().kind().name().equals(kind) && key.noteOverwrite(trigger, now);
+      return OptionalLong.of(undone ? key.throttled(now, now) : now);
     }
     key.ownChange = true;
     key.progress |= trigger.earlier().stream().anyMatch(it -> it.modRevision() <= key.firstSeen);
