@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
@@ -160,7 +161,7 @@ public final class WholeFile {
 
     static void sync(Path folder) throws IOException {
       try {
-        force(folder);
+        PlatformFiles.syncDirectory(folder);
       } catch (IOException e) {
         if (!isUnsupported(e)) {
           throw FileFailure.of(folder, e);
@@ -171,16 +172,10 @@ public final class WholeFile {
     /** Compares messages, because Java exposes only the operating system's localized error text. */
     private static boolean isUnsupported(IOException failure) {
       try {
-        force(NEVER_SYNCED);
+        PlatformFiles.syncDirectory(NEVER_SYNCED);
         return false;
       } catch (IOException e) {
         return String.valueOf(e.getMessage()).equals(failure.getMessage());
-      }
-    }
-
-    private static void force(Path folder) throws IOException {
-      try (FileChannel channel = FileChannel.open(folder, StandardOpenOption.READ)) {
-        channel.force(true);
       }
     }
   }

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.common;
 
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.ClosedByInterruptException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
@@ -28,7 +26,7 @@ import java.util.stream.Stream;
 @FunctionalInterface
 public interface DurableFiles {
   /** The real file system. */
-  DurableFiles REAL = DurableFiles::fsync;
+  DurableFiles REAL = PlatformFiles::syncDirectory;
 
   /** The suffix of a file's name while it is being written. */
   String UNFINISHED = ".tmp";
@@ -92,30 +90,6 @@ public interface DurableFiles {
       return inside.filter(it -> !it.endsWith(LOST_AND_FOUND)).toList();
     } catch (NoSuchFileException absent) {
       return List.of();
-    }
-  }
-
-  /**
-   * A directory can only be synced through a channel, which an interrupt closes. Ratis interrupts
-   * the threads that request votes as soon as an election is decided. So the sync is retried, and
-   * the interrupt flag is restored afterwards.
-   */
-  private static void fsync(Path directory) throws IOException {
-    boolean interrupted = Thread.interrupted();
-    try {
-      while (true) {
-        try (FileChannel folder = FileChannel.open(directory, StandardOpenOption.READ)) {
-          folder.force(true);
-          return;
-        } catch (ClosedByInterruptException e) {
-          interrupted = true;
-          Thread.interrupted();
-        }
-      }
-    } finally {
-      if (interrupted) {
-        Thread.currentThread().interrupt();
-      }
     }
   }
 
