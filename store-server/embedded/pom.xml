@@ -242,7 +242,8 @@
                     <exclude>com/google/common/graph/**</exclude>
                     <exclude>com/google/protobuf/compiler/**</exclude>
                     <exclude>io/github/bucket4j/distributed/jdbc/**</exclude>
-                    <exclude>%regex[io/micrometer/core/instrument/binder/(?!jvm/|system/).*/.*]</exclude>
+                    <!-- A regex must have no slash or backslash: the plugin turns both into the platform's separator. -->
+                    <exclude>%regex[io.micrometer.core.instrument.binder.(?!jvm|system)[a-z].*]</exclude>
                     <exclude>io/grpc/binarylog/**</exclude>
                     <exclude>io/grpc/channelz/**</exclude>
                     <exclude>io/grpc/netty/shaded/io/netty/handler/codec/compression/**</exclude>
