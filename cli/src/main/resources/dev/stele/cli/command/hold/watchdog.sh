@@ -61,8 +61,14 @@ signal_group() {
 }
 signal_others() { sudo -n kill -s "$@" </dev/null >/dev/null 2>&1; }
 
-# Another user's process is alive too, though this one may not signal it.
-alive() { kill -0 "$child" || [[ -e /proc/$child ]]; }
+# A zombie without other threads has ended. It may stay one: bash can miss a SIGCHLD, and a stopped parent reaps nothing.
+alive() {
+  local line
+  read -r line <"/proc/$child/stat" || { kill -0 "$child"; return; }
+  # shellcheck disable=SC2086
+  set -- ${line##*) }
+  [[ $1 != Z || ${18} != 1 ]]
+}
 
 # Whether other users' processes can be killed. Asked once: each refusal is in somebody's log or mail.
 can_kill_others() {

@@ -77,6 +77,13 @@ final class TerminalIT {
   }
 
   @Test
+  void aCommandThatIsNotReapedStillReleasesTheLock() throws Exception {
+    Files.writeString(directory.resolve("job"), "kill -STOP $PPID; exit 7");
+    start("$STELE lock zombie --timeout 60s -- bash job; echo \"code $?\"");
+    assertThat(screenAtEnd()).contains("code 7");
+  }
+
+  @Test
   void theCommandDiesWithItsHolderButTheScriptDoesNot() throws Exception {
     Files.writeString(
         directory.resolve("job"),
