@@ -277,8 +277,7 @@ final class ReleaseRecordTest {
     assertThat(tree.resolve("README.md"))
         .content()
         .contains("on 4 cores", "etcd 3.5.1", "Curator: 0.88 / 0.88 | Curator |")
-        .containsOnlyOnce("killed, ms | 1,234,567 / 12.3 | etcd: 0.88 / 0.88 | etcd |")
-        .contains("| contended claims per second | not measured |");
+        .containsOnlyOnce("killed, ms | 1,234,567 / 12.3 | etcd: 0.88 / 0.88 | etcd |");
     String generated = "(?s)<!-- Generated.*?<!-- End";
     assertThat(succeed(pages).replaceAll(generated, ""))
         .isEqualTo(before.replaceAll(generated, ""));
@@ -311,6 +310,12 @@ final class ReleaseRecordTest {
     expected.forEach(
         (row, verdict) ->
             assertThat(page).containsPattern("(?m)^. " + row + " .* \\| " + verdict + " .$"));
+    String readme = Files.readString(tree.resolve("README.md"));
+    assertThat(readme).contains("Of 35 rows, Stele is better in 1 and worse in 1.");
+    assertThat(expected.keySet())
+        .as("the README has exactly the rows with a verdict")
+        .filteredOn(row -> readme.contains("| " + row + ", ms |"))
+        .containsExactlyInAnyOrderElementsOf(winners.keySet());
   }
 
   private String resultOf(String part) throws Exception {

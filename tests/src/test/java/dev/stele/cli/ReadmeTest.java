@@ -2,19 +2,31 @@
 package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import dev.stele.client.Calls;
 import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.ListOptions;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -35,6 +47,8 @@ import org.junit.platform.launcher.listeners.TestExecutionSummary;
 final class ReadmeTest {
   /** Addresses that a reader has a cluster at, and a test has not. */
   private static final String READERS_CLUSTER = "\"127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420\"";
+
+  private static final ConditionFactory WAIT = await().atMost(Duration.ofMinutes(1));
 
   private static List<String> blocks;
 
@@ -77,31 +91,76 @@ final class ReadmeTest {
         assertThat(web.body()).isEqualTo(DesiredState.replicas(5));
         assertThat(web.version()).isEqualTo(2);
       }
-      assertThat(firstLine(theOneWith("store.lock("), endpoints))
-          .matches("locked with fencing token \\d+");
-      assertThat(firstLine(theOneWith("store.controller("), endpoints))
-          .isEqualTo("scale prod/web to 5");
+      code().run(printingToAFile(theOneWith("store.lock("), endpoints));
+      assertThat(printed()).singleElement().asString().matches("locked with fencing token \\d+");
     }
   }
 
-  /** Runs an example until it prints a line, and returns that line. */
-  private String firstLine(String block, String endpoints) throws Exception {
-    String code =
-        block
-            .replace("127.0.0.1:7400", endpoints)
-            .replace("System.out.println(", "line.complete(")
-            .replace(
-                "Thread.sleep(Long.MAX_VALUE)",
-                "line.get(1, java.util.concurrent.TimeUnit.MINUTES)");
-    Path output = directory.resolve("output");
-    code()
-        .run(
-            "var line = new java.util.concurrent.CompletableFuture<String>();\n"
-                + code
-                + "java.nio.file.Files.writeString(java.nio.file.Path.of(\""
-                + output
-                + "\"), line.getNow(\"\"));");
-    return Files.readString(output);
+  @Test
+  void theControllerKeepsItsInstancesAndRunsItsEffectOnce() throws Exception {
+    try (LocalCluster cluster = LocalCluster.start(1);
+        StoreClient store = PatientClient.connect(cluster)) {
+      String example = printingToAFile(theOneWith("store.controller("), cluster.endpoints().get(0));
+      FutureTask<Boolean> running =
+          new FutureTask<>(
+              () -> {
+                code().run(example);
+                return true;
+              });
+      Thread main = new Thread(running);
+      main.start();
+      try {
+        WAIT.until(
+            () ->
+                running.isDone()
+                    || Calls.await(store.facts().get(Keys.kind("instance"))).fact().isPresent());
+        if (running.isDone()) {
+          running.get(); // Throws the example's failure.
+        }
+        changeTheDeployment(store);
+      } finally {
+        main.interrupt();
+        main.join(TimeUnit.MINUTES.toMillis(1));
+      }
+      assertThat(printed()).singleElement().asString().startsWith("create load balancer ");
+    }
+  }
+
+  private static void changeTheDeployment(StoreClient store) throws Exception {
+    FactKey<String> web = FactKey.of(Kinds.json("deployment"), "prod/web");
+    assertThatThrownBy(
+            () -> Calls.await(store.facts().put(web, "{\"replica\":3,\"image\":\"web:1\"}")))
+        .hasMessageContaining("replicas");
+
+    Calls.await(store.facts().put(web, "{\"replicas\":3,\"image\":\"web:1\"}"));
+    awaitInstances(store, Collections.nCopies(3, "{\"image\":\"web:1\"}"));
+    Calls.await(store.facts().put(web, "{\"replicas\":1,\"image\":\"web:2\"}"));
+    awaitInstances(store, List.of("{\"image\":\"web:2\"}"));
+    Calls.await(store.facts().delete(web));
+    awaitInstances(store, List.of());
+  }
+
+  private static void awaitInstances(StoreClient store, List<String> bodies) {
+    FactKind<String> kind = Kinds.json("instance");
+    WAIT.untilAsserted(
+        () ->
+            assertThat(Calls.await(store.facts().list(kind, "", ListOptions.defaults())).facts())
+                .extracting(Fact::body)
+                .isEqualTo(bodies));
+  }
+
+  /** Other tests share standard output, so the example prints to a file instead. */
+  private String printingToAFile(String block, String endpoints) {
+    String file = directory.resolve("output").toString().replace('\\', '/');
+    return "try (var out = new java.io.PrintStream(\""
+        + file
+        + "\")) {\n"
+        + block.replace("127.0.0.1:7400", endpoints).replace("System.out.", "out.")
+        + "}";
+  }
+
+  private List<String> printed() throws IOException {
+    return Files.readAllLines(directory.resolve("output"));
   }
 
   @Test
