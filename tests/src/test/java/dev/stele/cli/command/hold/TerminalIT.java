@@ -78,7 +78,9 @@ final class TerminalIT {
 
   @Test
   void aCommandThatIsNotReapedStillReleasesTheLock() throws Exception {
-    Files.writeString(directory.resolve("job"), "kill -STOP $PPID; exit 7");
+    Files.writeString(
+        directory.resolve("job"),
+        "kill -STOP $PPID; until grep -q stopped /proc/$PPID/status; do :; done; exit 7");
     start("$STELE lock zombie --timeout 60s -- bash job; echo \"code $?\"");
     assertThat(screenAtEnd()).contains("code 7");
   }
