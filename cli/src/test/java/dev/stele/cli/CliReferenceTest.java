@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -46,49 +47,63 @@ final class CliReferenceTest {
 
   private static String generate() {
     List<CommandSpec> commands = below(Cli.commands(Terminal.system())).toList();
-    Map<String, Long> common =
+    Map<String, Long> counts =
         commands.stream()
             .flatMap(CliReferenceTest::arguments)
             .map(CliReferenceTest::row)
             .collect(groupingBy(Function.identity(), TreeMap::new, counting()));
-    common.values().removeIf(count -> count < COMMON);
-    // A name has one common meaning: its most frequent.
-    Map<String, Long> all = Map.copyOf(common);
-    all.forEach(
-        (row, count) -> {
-          String name = row.substring(0, row.indexOf("` |") + 1);
-          common.entrySet().removeIf(it -> it.getKey().startsWith(name) && it.getValue() < count);
-        });
-    String usual =
-        commands.stream()
-            .collect(groupingBy(command -> shared(command, common), TreeMap::new, counting()))
-            .entrySet()
-            .stream()
-            .max(Map.Entry.comparingByValue())
-            .orElseThrow()
-            .getKey();
-    return "\n## Common options\n\nUnless its section names other common options, a command takes the usual ones:\n"
-        + usual
+    counts.values().removeIf(count -> count < COMMON);
+    Map<String, String> labels = new TreeMap<>();
+    counts.keySet().forEach(row -> labels.put(row, label(row, counts)));
+    List<String> usual =
+        labels.keySet().stream()
+            .filter(row -> counts.get(row) > commands.size() / 3)
+            .map(labels::get)
+            .sorted()
+            .toList();
+    return "\n## Common options\n\nUnless its section lists its common options, a command takes the usual ones:\n"
+        + String.join(", ", usual)
         + ".\n"
         + TABLE
-        + String.join("", common.keySet())
-        + commands.stream().map(command -> section(command, common, usual)).collect(joining());
+        + labels.entrySet().stream()
+            .map(it -> it.getKey().replaceFirst("` \\|", "`" + number(it.getValue()) + " |"))
+            .collect(joining())
+        + commands.stream().map(command -> section(command, labels, usual)).collect(joining());
   }
 
-  /** The names of the common options that a command takes. */
-  private static String shared(CommandSpec command, Map<String, Long> common) {
-    return arguments(command)
-        .filter(argument -> common.containsKey(row(argument)))
-        .map(argument -> "`" + ((OptionSpec) argument).longestName() + "`")
-        .sorted()
-        .collect(joining(", "));
+  /** The long name of a common option. A less frequent meaning of that name gets a number. */
+  private static String label(String row, Map<String, Long> counts) {
+    String cell = row.substring(0, row.indexOf("` |") + 1);
+    long before =
+        counts.entrySet().stream()
+            .filter(it -> it.getKey().startsWith(cell) && it.getValue() > counts.get(row))
+            .count();
+    String name = cell.replaceFirst(".*?(--[a-z-]+).*", "`$1`");
+    return before == 0 ? name : name + " (" + (before + 1) + ")";
   }
 
-  private static String sharedLine(CommandSpec command, String shared, String usual) {
-    if (shared.equals(usual) || !command.subcommands().isEmpty()) {
+  private static String number(String label) {
+    return label.substring(label.lastIndexOf('`') + 1);
+  }
+
+  private static String commonLine(
+      CommandSpec command, Map<String, String> labels, List<String> usual) {
+    List<String> own =
+        arguments(command)
+            .map(argument -> labels.get(row(argument)))
+            .filter(Objects::nonNull)
+            .sorted()
+            .toList();
+    if (own.equals(usual) || !command.subcommands().isEmpty()) {
       return "";
     }
-    String names = shared.isEmpty() ? "none" : shared.replace(usual, "and the usual ones");
+    String names = own.isEmpty() ? "none" : String.join(", ", own);
+    if (usual.stream().allMatch(names::contains)) {
+      names =
+          own.stream()
+              .filter(label -> !usual.contains(label))
+              .collect(joining(" and ", "the usual ones, with ", ""));
+    }
     return "\nCommon options: " + names + ".\n";
   }
 
@@ -106,16 +121,13 @@ final class CliReferenceTest {
         .filter(argument -> !argument.hidden());
   }
 
-  private static String section(CommandSpec command, Map<String, Long> common, String usual) {
+  private static String section(
+      CommandSpec command, Map<String, String> common, List<String> usual) {
     command.usageMessage().autoWidth(false).width(120).abbreviateSynopsis(true);
     Help help = new Help(command, Help.defaultColorScheme(Help.Ansi.OFF));
+    String synopsis = command.positionalParameters().isEmpty() ? "" : help.synopsis(0);
     String text =
-        String.join(
-            "\n",
-            help.header(),
-            help.synopsis(0),
-            help.description(),
-            help.footerHeading() + help.footer());
+        String.join("\n", help.header(), synopsis, help.description(), firstExample(command, help));
     String own =
         arguments(command)
             .map(CliReferenceTest::row)
@@ -131,7 +143,15 @@ final class CliReferenceTest {
             .strip()
         + "\n```\n"
         + (own.isEmpty() ? "" : TABLE + own)
-        + sharedLine(command, shared(command, common), usual);
+        + commonLine(command, common, usual);
+  }
+
+  /** Empty if that example would only repeat the heading. */
+  private static String firstExample(CommandSpec command, Help help) {
+    String first = help.footer().split("\\R(?=  \\S.*stele |  stele )", 2)[0];
+    return first.isBlank() || first.strip().equals(command.qualifiedName())
+        ? ""
+        : "Example:\n" + first;
   }
 
   private static String row(ArgSpec argument) {
@@ -139,7 +159,9 @@ final class CliReferenceTest {
     if (argument instanceof OptionSpec option) {
       name = String.join(", ", option.names()) + (option.arity().max() == 0 ? "" : " " + name);
     }
-    String required = argument.required() && argument.group() == null ? " Required." : "";
+    // The synopsis shows which positional arguments are required.
+    boolean isRequired = argument.isOption() && argument.required() && argument.group() == null;
+    String required = isRequired ? " Required." : "";
     String description =
         String.join(" ", argument.description()).replace("%n", " ").replace("%%", "%");
     return "| `%s` | %s |\n"
