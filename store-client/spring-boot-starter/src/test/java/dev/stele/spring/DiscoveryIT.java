@@ -17,13 +17,22 @@ import dev.stele.spring.discovery.SteleDiscoveryAutoConfiguration;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.actuate.autoconfigure.availability.AvailabilityProbesAutoConfiguration;
+import org.springframework.boot.actuate.autoconfigure.health.HealthEndpointAutoConfiguration;
+import org.springframework.boot.actuate.health.AbstractHealthIndicator;
+import org.springframework.boot.actuate.health.Health;
+import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.autoconfigure.availability.ApplicationAvailabilityAutoConfiguration;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -35,6 +44,7 @@ import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 import org.springframework.cloud.client.serviceregistry.AutoServiceRegistration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
+import org.springframework.context.annotation.Bean;
 import org.springframework.core.io.DefaultResourceLoader;
 import reactor.core.publisher.Flux;
 
@@ -151,6 +161,53 @@ final class DiscoveryIT {
       eventually(() -> assertThat(uris(app, "web")).isEmpty());
       app.start();
       eventually(() -> assertThat(uris(app, "web")).hasSize(1));
+    }
+  }
+
+  @ImportAutoConfiguration({
+    ApplicationAvailabilityAutoConfiguration.class,
+    AvailabilityProbesAutoConfiguration.class,
+    HealthEndpointAutoConfiguration.class
+  })
+  static class Probes {
+    volatile Callable<Health> database = () -> Health.down().build();
+
+    @Bean
+    HealthIndicator database() {
+      return new AbstractHealthIndicator() {
+        @Override
+        protected void doHealthCheck(Health.Builder health) throws Exception {
+          health.status(database.call().getStatus());
+        }
+      };
+    }
+  }
+
+  @Test
+  void getsCallsOnlyWhileTheReadinessGroupPasses() {
+    String follow = PREFIX + "follow-readiness-group=true";
+    assertThatThrownBy(() -> service("probed", follow).run())
+        .hasStackTraceContaining("management.endpoint.health.probes.enabled=true");
+    CountDownLatch hang = new CountDownLatch(1);
+    try (var app =
+        service(
+                "probed",
+                follow,
+                "spring.jmx.enabled=true",
+                "management.endpoint.health.probes.enabled=true",
+                "management.endpoint.health.group.readiness.include=readinessState,database")
+            .sources(Probes.class)
+            .run()) {
+      Probes probes = app.getBean(Probes.class);
+      eventually(() -> assertThat(health(app)).contains("its status is DOWN", "registered=false"));
+      probes.database = () -> Health.up().build();
+      eventually(() -> assertThat(uris(app, "probed")).hasSize(1));
+      probes.database =
+          () -> (hang.await(60, TimeUnit.SECONDS) ? Health.up() : Health.down()).build();
+      eventually(() -> assertThat(uris(app, "probed")).isEmpty());
+      assertThat(health(app)).contains("its check takes over");
+      hang.countDown();
+      eventually(() -> assertThat(uris(app, "probed")).hasSize(1));
     }
   }
 

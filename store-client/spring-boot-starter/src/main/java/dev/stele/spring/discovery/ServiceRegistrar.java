@@ -37,6 +37,7 @@ final class ServiceRegistrar
   private final SteleDiscoveryProperties properties;
   private final Supplier<Optional<Registration>> describe;
   private final ApplicationEventPublisher events;
+  private final @Nullable ReadinessGroup group;
   private Optional<Registration> registration = Optional.empty();
   private boolean ready;
   private volatile boolean running;
@@ -46,11 +47,13 @@ final class ServiceRegistrar
       StoreClient client,
       SteleDiscoveryProperties properties,
       Supplier<Optional<Registration>> describe,
-      ApplicationEventPublisher events) {
+      ApplicationEventPublisher events,
+      @Nullable ReadinessGroup group) {
     this.client = client;
     this.properties = properties;
     this.describe = describe;
     this.events = events;
+    this.group = group;
   }
 
   @Override
@@ -70,10 +73,14 @@ final class ServiceRegistrar
     update();
   }
 
-  private void update() {
+  private synchronized void update() {
+    if (group != null && running && ready && registration.isPresent()) {
+      group.start(this::update);
+    }
+    boolean serving = ready && (group == null || group.problem().isEmpty());
     if (member != null) {
-      member.report(ready ? Member.Health.HEALTHY : Member.Health.DRAINING);
-    } else if (running && ready && registration.isPresent()) {
+      member.report(serving ? Member.Health.HEALTHY : Member.Health.DRAINING);
+    } else if (running && serving && registration.isPresent()) {
       member = client.members().keepRegistered(registration.get());
       member.addListener(
           incarnation -> events.publishEvent(new InstanceRegisteredEvent<>(this, properties)));
@@ -87,6 +94,9 @@ final class ServiceRegistrar
       running = false;
       leaving = member;
       member = null;
+      if (group != null) {
+        group.stop();
+      }
     }
     if (leaving != null) {
       leaving.close();
@@ -111,6 +121,9 @@ final class ServiceRegistrar
     if (kept != null) {
       own.put("member", kept.name());
       own.put("problems", kept.problems().stream().map(Object::toString).toList());
+    }
+    if (group != null) {
+      group.problem().ifPresent(it -> own.put("notReady", it));
     }
     details.put("registration", own);
   }

@@ -13,6 +13,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.cloud.client.discovery.DiscoveryClient;
 import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 import org.springframework.cloud.commons.util.InetUtils;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -77,11 +78,15 @@ public class SteleDiscoveryAutoConfiguration {
         SteleDiscoveryProperties properties,
         Environment environment,
         ObjectProvider<InetUtils> network,
-        ApplicationEventPublisher events) {
+        ApplicationContext context) {
       Supplier<String> localHost =
           () -> network.getObject().findFirstNonLoopbackHostInfo().getIpAddress();
       return new ServiceRegistrar(
-          client, properties, () -> properties.registration(environment, localHost), events);
+          client,
+          properties,
+          () -> properties.registration(environment, localHost),
+          context,
+          ReadinessGroup.ifEnabled(context));
     }
 
     @Configuration(proxyBeanMethods = false)
