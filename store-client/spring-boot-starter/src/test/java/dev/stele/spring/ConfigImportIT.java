@@ -6,6 +6,9 @@ import static dev.stele.spring.CloudApplications.health;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.UnavailableException;
@@ -28,6 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -227,6 +232,81 @@ final class ConfigImportIT {
   }
 
   @Test
+  void keepsTheValuesOfReleaseOneOneAndWarnsOfEachThatDiffers() throws IOException {
+    put("old.properties", "city=Zürich\ndb-url=secret1\nsame=1\n#---\ndbUrl=secret2");
+    put("old-prod.properties", "zone=secret3");
+    Files.writeString(
+        directory.resolve("application.properties"), "spring.config.import=stele:old.properties");
+    Files.writeString(directory.resolve("application-prod.properties"), "zone=secret4");
+    Supplier<SpringApplicationBuilder> builder =
+        () ->
+            CloudApplications.of(Application.class, cluster)
+                .profiles("prod")
+                .properties("spring.config.location=" + directory.toUri());
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.spring.config");
+    log.start();
+    try (var app = builder.get().initializers(context -> logger.addAppender(log)).run()) {
+      assertThat(resolve(app, "${city} ${db-url} ${zone}")).isEqualTo("Zürich secret1 secret4");
+      assertThat(log.list)
+          .singleElement()
+          .asString()
+          .contains("WARN", "[city, db-url, zone]", "stele.config.spring-order=true")
+          .doesNotContain("secret");
+      put("old-prod.properties", "other=1");
+      eventually(() -> assertThat(health(app)).contains("differsFromSpringOrder=[city, db-url]"));
+    } finally {
+      logger.detachAppender(log);
+    }
+    try (var app = builder.get().run("--stele.config.spring-order=true")) {
+      assertThat(resolve(app, "${db-url}")).isEqualTo("secret2");
+      assertThat(health(app)).doesNotContain("differs");
+    }
+  }
+
+  @Test
+  void readsJsonThatIsNotYaml() {
+    String name = "k".repeat(2000);
+    String text = "\u0085 \u007f \u2028 \uD83D\uDE00";
+    put(
+        "odd.json",
+        "\t{\"" + name + "\"\n:[\"a\\/b\\\\/\",1,{\"c\":true}],\"t\":\"" + text + "\"}");
+    try (var app = run("stele:odd.json")) {
+      assertThat(resolve(app, "${" + name + "[0]} ${" + name + "[2].c} ${t}"))
+          .isEqualTo("a/b\\/ true " + text);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a: 1", "{a: 1}", "{\"a\": 1,}", "{\"a\": tru}", "{\"a\"}", "{} {}", ""})
+  void refusesInvalidJson(String json) {
+    put("invalid.json", json);
+    assertThatThrownBy(() -> run("stele:invalid.json", "stele.config.spring-order=true"))
+        .hasMessageContaining("config/invalid.json is malformed: invalid JSON in line 1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anImportInTheBootstrapFollowsTheStoreAfterAManualRefresh(boolean springOrder)
+      throws IOException {
+    put("boot", "pool.size: 1");
+    Files.writeString(directory.resolve("bootstrap.properties"), "spring.config.import=stele:boot");
+    try (var app =
+        CloudApplications.of(Application.class, cluster)
+            .run(
+                "--spring.cloud.bootstrap.enabled=true",
+                "--spring.cloud.bootstrap.location=" + directory.toUri(),
+                "--stele.config.spring-order=" + springOrder)) {
+      put("boot", "pool.size: -1");
+      eventually(() -> assertThat(health(app)).contains("refused"));
+      app.getBean(ContextRefresher.class).refresh();
+      assertThat(resolve(app, "${pool.size}")).isEqualTo("1");
+      put("boot", "pool.size: 2");
+      eventually(() -> assertThat(app.getBean(Pool.class).size).isEqualTo(2));
+    }
+  }
+
+  @Test
   void refreshesAWrappedPropertySource() {
     put("wrapped", "pool.hostNames: [a, b]");
     try (var app =
@@ -314,10 +394,12 @@ final class ConfigImportIT {
     "stele://a/b, stele.endpoints",
     "stele:absent, config/absent does not exist",
     "stele:bad, config/bad is malformed",
+    "stele:sections, Property 'spring.profiles' imported from location 'config/sections' is invalid",
     "optional:stele:bad, config/bad is malformed"
   })
   void aMistakeFailsTheStartWithItsCause(String location, String cause) {
     put("bad", "a: [");
+    put("sections", "a: 1\n---\nspring.profiles: prod\na: 2");
     assertThatThrownBy(() -> run(location)).hasMessageContaining(cause);
   }
 

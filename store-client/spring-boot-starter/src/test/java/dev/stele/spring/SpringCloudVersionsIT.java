@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import static dev.stele.spring.CloudApplications.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -9,10 +10,12 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.testsupport.Seeds;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -37,6 +40,7 @@ final class SpringCloudVersionsIT {
 
   private final int port = FreePorts.find();
   private ExternalProject project;
+  private Path disk;
   private LocalCluster cluster;
   private StoreClient store;
   private @Nullable Process application;
@@ -47,8 +51,9 @@ final class SpringCloudVersionsIT {
   }
 
   @BeforeEach
-  void startCluster(@TempDir Path directory) throws InterruptedException {
+  void startCluster(@TempDir Path directory) throws IOException, InterruptedException {
     project = new ExternalProject(repository, directory);
+    disk = Files.createDirectory(directory.resolve("disk"));
     cluster = LocalCluster.start(1);
     store = CloudApplications.client(cluster);
   }
@@ -79,11 +84,18 @@ final class SpringCloudVersionsIT {
             "STELE",
             ExternalProject.VERSION));
     project.build();
+    compareWithFiles();
     put("greeter", "greeting: hello\naudience: nobody");
     put("greeter-prod", "audience: world");
     start("--stele.request-timeout=60s");
     expect("discovered", "hello world");
     put("greeter", "greeting: welcome");
+    expect("discovered", "welcome world");
+    // The readiness group checks the free space in this directory.
+    Files.delete(disk);
+    expect("actuator/health/stele", "its status is DOWN");
+    eventually(() -> assertThat(get("discovered")).doesNotContain("welcome"));
+    Files.createDirectory(disk);
     expect("discovered", "welcome world");
     put("greeter", "greeting: [");
     expect("actuator/health/stele", "config/greeter is malformed");
@@ -119,6 +131,7 @@ final class SpringCloudVersionsIT {
             "STELE",
             ExternalProject.VERSION));
     project.build("-Dmaven.test.skip");
+    compareWithFiles();
     String actuator =
         "management.endpoints.web.exposure.include: env\nmanagement.endpoint.env.show-values: always\n";
     put("plain", actuator + "color: yellow");
@@ -129,6 +142,28 @@ final class SpringCloudVersionsIT {
     expect("actuator/env/color", "yellow");
     put("plain", actuator + "color: green");
     expect("actuator/env/color", "green");
+  }
+
+  /** Runs {@link ConfigComparison} with the application's libraries. */
+  private void compareWithFiles() throws Exception {
+    application =
+        project.start(
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            ExternalProject.QUICK_JVM,
+            "-cp",
+            "target/application-1.jar",
+            "-Dloader.path=" + Path.of("target/test-classes").toAbsolutePath(),
+            "-Dloader.main=" + ConfigComparison.class.getName(),
+            "org.springframework.boot.loader.launch.PropertiesLauncher",
+            cluster.endpoints().get(0),
+            "documents",
+            String.valueOf(Seeds.ofRun()),
+            "40");
+    assertThat(application.waitFor(15, TimeUnit.MINUTES)).isTrue();
+    String output = project.output();
+    assertThat(application.exitValue())
+        .as("%s", output.substring(Math.max(0, output.length() - 20_000)))
+        .isZero();
   }
 
   private void put(String name, String yaml) {

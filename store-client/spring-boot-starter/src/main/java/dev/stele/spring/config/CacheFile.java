@@ -47,9 +47,9 @@ final class CacheFile {
   static void write(Path file, Collection<ImportedDocument> documents) throws IOException {
     Properties entries = new Properties();
     for (ImportedDocument imported : documents) {
-      if (imported.origin != Origin.NONE) {
+      if (imported.origin() != Origin.NONE) {
         entries.setProperty(
-            imported.key.text(), imported.document.map(CacheFile::encode).orElse(ABSENT));
+            imported.key().text(), imported.document().map(CacheFile::encode).orElse(ABSENT));
       }
     }
     Path directory = file.toAbsolutePath().getParent();

@@ -13,7 +13,6 @@ import dev.stele.spring.internal.HealthDetails;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -30,6 +29,7 @@ import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
+import org.springframework.core.env.MutablePropertySources;
 import org.springframework.core.env.PropertySource;
 import org.springframework.util.StringUtils;
 
@@ -44,10 +44,13 @@ final class ConfigRefresher
   private final StoreClient client;
   private final SteleConfigProperties properties;
   private final ConfigurableApplicationContext context;
+  private final MutablePropertySources sources;
+  private final TrialBindings trials;
   private final Consumer<Set<String>> refreshBeans;
   private final Map<String, CurrentDocument> documents = new ConcurrentHashMap<>();
   private final Map<String, Replica> replicas = new ConcurrentHashMap<>();
   private volatile @Nullable String cacheProblem;
+  private volatile Set<String> orderDifference = Set.of();
   private volatile boolean running;
   private boolean accepted;
   private boolean retryScheduled;
@@ -56,14 +59,20 @@ final class ConfigRefresher
       StoreClient client,
       SteleConfigProperties properties,
       ConfigurableApplicationContext context,
+      TrialBindings trials,
       Consumer<Set<String>> refreshBeans) {
     this.client = client;
     this.properties = properties;
     this.context = context;
+    this.trials = trials;
     this.refreshBeans = refreshBeans;
-    for (PropertySource<?> source : context.getEnvironment().getPropertySources()) {
-      if (source.getSource() instanceof CurrentDocument current) {
-        documents.put(current.version.key.text(), current);
+    this.sources = context.getEnvironment().getPropertySources();
+    for (PropertySource<?> source : sources) {
+      CurrentDocument current = CurrentDocument.behind(source).orElse(null);
+      if (current != null
+          && documents.computeIfAbsent(current.version().key().text(), key -> current) != current) {
+        // Spring Cloud's bootstrap has imported it too, and that copy would never change.
+        sources.remove(source.getName());
       }
     }
   }
@@ -71,21 +80,22 @@ final class ConfigRefresher
   @Override
   public synchronized void start() {
     running = true;
+    compareWithSpringOrder();
     documents.forEach(
         (key, current) -> {
-          ImportedDocument imported = current.version;
-          if (imported.origin != Origin.STORE && !properties.deferred()) {
+          ImportedDocument imported = current.version();
+          if (imported.origin() != Origin.STORE && !properties.deferred()) {
             LOG.warn(
                 "could not import {} from Stele ({}); starting {}",
                 key,
                 current.startupProblem,
-                imported.origin == Origin.CACHE ? "with the cached version" : "without it");
+                imported.origin() == Origin.CACHE ? "with the cached version" : "without it");
           }
           if (properties.refresh()) {
             replicas.put(
                 key,
                 client
-                    .replica(Selector.key(imported.key))
+                    .replica(Selector.key(imported.key()))
                     .validator(view -> apply(key, current, view))
                     .start());
           }
@@ -103,37 +113,48 @@ final class ConfigRefresher
     if (!running) {
       return Verdict.refuse("the application is stopping");
     }
-    ImportedDocument before = current.version;
+    ImportedDocument before = current.version();
     try {
       ImportedDocument next =
-          before.with(view.get(before.key).map(Fact::body), Origin.STORE, context.getEnvironment());
+          before.with(
+              view.get(before.key()).map(Fact::body), Origin.STORE, context.getEnvironment());
       replace(current, next);
     } catch (RuntimeException e) {
       LOG.warn("refused the new version of {}, and kept the last good one", key, e);
       return Verdict.refuse(Objects.requireNonNullElse(e.getMessage(), e.toString()));
+    }
+    if (!current.version().document().equals(before.document())) {
+      compareWithSpringOrder();
     }
     writeCache();
     return Verdict.accept();
   }
 
   private void replace(CurrentDocument current, ImportedDocument next) {
-    ImportedDocument before = current.version;
+    ImportedDocument before = current.version();
     Set<String> changed = next.difference(before);
     if (changed.isEmpty()) {
-      current.version = next;
+      current.switchTo(next, sources);
       return;
     }
-    List<Runnable> trials = TrialBindings.passing(context);
-    current.version = next;
-    try {
-      trials.forEach(Runnable::run);
-      refreshBeans.accept(changed);
-    } catch (RuntimeException refused) {
-      current.version = before;
-      refreshBeans.accept(changed);
-      throw refused;
+    trials.change(
+        () -> current.switchTo(next, sources),
+        () -> current.switchTo(before, sources),
+        () -> refreshBeans.accept(changed));
+    LOG.info("refreshed {} from {}", changed, next.key().text());
+  }
+
+  private void compareWithSpringOrder() {
+    Set<String> before = orderDifference;
+    if (documents.values().stream().anyMatch(it -> !it.version().springOrder())) {
+      orderDifference = OrderDifference.of(context.getEnvironment(), documents);
     }
-    LOG.info("refreshed {} from {}", changed, next.key.text());
+    if (!orderDifference.isEmpty() && !orderDifference.equals(before)) {
+      LOG.warn(
+          "these properties keep the values of Stele 1.1, and would differ if the documents were files: {}. For Spring's values, set {}=true in the file that has the import",
+          orderDifference,
+          StartupImport.SPRING_ORDER);
+    }
   }
 
   private void writeCache() {
@@ -143,7 +164,7 @@ final class ConfigRefresher
     try {
       CacheFile.write(
           Path.of(properties.cacheFile()),
-          documents.values().stream().map(it -> it.version).toList());
+          documents.values().stream().map(it -> it.version()).toList());
       cacheProblem = null;
     } catch (IOException e) {
       if (cacheProblem == null) {
@@ -167,11 +188,11 @@ final class ConfigRefresher
     Map<String, Object> all = new TreeMap<>();
     documents.forEach(
         (key, current) -> {
-          ImportedDocument imported = current.version;
+          ImportedDocument imported = current.version();
           Map<String, Object> one = new LinkedHashMap<>();
-          one.put("source", imported.origin.name());
-          one.put("present", imported.document.isPresent());
-          if (imported.origin != Origin.STORE && current.startupProblem != null) {
+          one.put("source", imported.origin().name());
+          one.put("present", imported.document().isPresent());
+          if (imported.origin() != Origin.STORE && current.startupProblem != null) {
             one.put("startupProblem", current.startupProblem);
           }
           Optional<ReplicaStatus> status =
@@ -181,6 +202,9 @@ final class ConfigRefresher
           all.put(key, one);
         });
     Optional.ofNullable(cacheProblem).ifPresent(it -> all.put("cacheProblem", it));
+    if (!orderDifference.isEmpty()) {
+      all.put("differsFromSpringOrder", orderDifference);
+    }
     details.put("config", all);
   }
 

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring.config;
 
+import java.util.AbstractMap;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -14,55 +18,86 @@ import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.config.ConfigDataLocationResolver;
 import org.springframework.boot.context.config.ConfigDataLocationResolverContext;
 import org.springframework.boot.context.config.ConfigDataResource;
+import org.springframework.boot.context.config.Profiles;
+import org.springframework.boot.env.OriginTrackedMapPropertySource;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
 import org.springframework.core.env.PropertySource;
 
 /**
- * A {@code stele:NAME} location. Spring Boot only gets an empty property source that marks its
- * precedence, and {@link StartupImport} adds the documents there. A loader could not read them
- * itself: it runs before profile-specific files have set the endpoints, and again on each {@code
- * /actuator/refresh}, without the last good document.
+ * A {@code stele:NAME} location, or its variant for a profile. Spring Boot only gets an empty
+ * property source that marks its precedence, and {@link StartupImport} adds the documents there. A
+ * loader could not read them itself: it runs before profile-specific files have set the endpoints,
+ * and again on each {@code /actuator/refresh}, without the last good document.
  */
 final class ImportLocation extends ConfigDataResource {
   private static final String PREFIX = "stele:";
-  private static final Pattern EXTENSION = Pattern.compile("\\.(properties|ya?ml|json)$");
+  private static final Pattern EXTENSION = Pattern.compile("\\.(properties|ya?ml|json|xml)$");
 
   final String name;
   final boolean required;
 
-  private ImportLocation(String name, boolean required) {
+  /** The imported location, if this is one of its profile variants. */
+  final @Nullable ImportLocation base;
+
+  private ImportLocation(String name, boolean required, @Nullable ImportLocation base) {
     super(!required);
     this.name = name;
     this.required = required;
+    this.base = base;
   }
 
   /** The environment's locations, highest precedence first. */
   static List<ImportLocation> in(ConfigurableEnvironment environment) {
-    return environment.getPropertySources().stream()
-        .<Object>map(PropertySource::getSource)
-        .filter(ImportLocation.class::isInstance)
-        .map(ImportLocation.class::cast)
+    List<ImportLocation> all =
+        environment.getPropertySources().stream().flatMap(it -> markedBy(it).stream()).toList();
+    // Like a file, a variant that is also imported by name stays at that position.
+    return all.stream()
+        .filter(
+            it ->
+                it.base == null
+                    || all.stream()
+                        .noneMatch(named -> named.base == null && named.name.equals(it.name)))
         .toList();
   }
 
-  /** The names of its documents, highest precedence first. */
-  List<String> documents(Environment environment) {
+  static Optional<ImportLocation> markedBy(PropertySource<?> source) {
+    return source.getSource() instanceof Marker marker
+        ? Optional.of(marker.location)
+        : Optional.empty();
+  }
+
+  /** With its dot; empty unless it names a format. */
+  static String extension(String name) {
     Matcher extension = EXTENSION.matcher(name);
-    int end = extension.find() ? extension.start() : name.length();
-    String[] active = environment.getActiveProfiles();
-    List<String> names = new ArrayList<>(List.of(name));
-    for (String profile : active.length > 0 ? active : environment.getDefaultProfiles()) {
-      names.add(0, name.substring(0, end) + "-" + profile + name.substring(end));
+    return extension.find() ? extension.group() : "";
+  }
+
+  private ImportLocation variant(String profile) {
+    String extension = extension(name);
+    String stem = name.substring(0, name.length() - extension.length());
+    return new ImportLocation(stem + "-" + profile + extension, false, this);
+  }
+
+  /** The documents to add at this position, highest precedence first. */
+  List<ImportLocation> documents(Environment environment, boolean springOrder) {
+    if (springOrder) {
+      return List.of(this);
     }
-    return names;
+    List<ImportLocation> documents = new ArrayList<>();
+    if (base == null) {
+      documents.add(this);
+      String[] active = environment.getActiveProfiles();
+      for (String profile : active.length > 0 ? active : environment.getDefaultProfiles()) {
+        documents.add(0, variant(profile));
+      }
+    }
+    return documents;
   }
 
   @Override
   public boolean equals(@Nullable Object other) {
-    return other instanceof ImportLocation that
-        && name.equals(that.name)
-        && required == that.required;
+    return other instanceof ImportLocation that && toString().equals(that.toString());
   }
 
   @Override
@@ -73,7 +108,20 @@ final class ImportLocation extends ConfigDataResource {
   /** Also the name of the marker. */
   @Override
   public String toString() {
-    return (required ? "" : "optional:") + PREFIX + name;
+    return (required ? "" : "optional:") + PREFIX + name + (base == null ? "" : " for " + base);
+  }
+
+  private static final class Marker extends AbstractMap<String, Object> {
+    private final ImportLocation location;
+
+    Marker(ImportLocation location) {
+      this.location = location;
+    }
+
+    @Override
+    public Set<Map.Entry<String, Object>> entrySet() {
+      return Set.of();
+    }
   }
 
   static final class Resolver implements ConfigDataLocationResolver<ImportLocation> {
@@ -89,6 +137,15 @@ final class ImportLocation extends ConfigDataResource {
       return Stream.of(location.split()).map(Resolver::parse).toList();
     }
 
+    @Override
+    public List<ImportLocation> resolveProfileSpecific(
+        ConfigDataLocationResolverContext context, ConfigDataLocation location, Profiles profiles) {
+      List<ImportLocation> bases = resolve(context, location);
+      return profiles.getAccepted().stream()
+          .flatMap(profile -> bases.stream().map(it -> it.variant(profile)))
+          .toList();
+    }
+
     private static ImportLocation parse(ConfigDataLocation location) {
       String name = location.getNonPrefixedValue(PREFIX);
       if (!location.hasPrefix(PREFIX) || !name.matches("[^/\\p{Cntrl}]+(/[^/\\p{Cntrl}]+)*")) {
@@ -97,21 +154,19 @@ final class ImportLocation extends ConfigDataResource {
                 + location
                 + "': name one document, such as stele:orders for config/orders. The store's addresses belong in stele.endpoints");
       }
-      return new ImportLocation(name, !location.isOptional());
+      return new ImportLocation(name, !location.isOptional(), null);
     }
   }
 
   static final class Loader implements ConfigDataLoader<ImportLocation> {
     @Override
     public ConfigData load(ConfigDataLoaderContext context, ImportLocation location) {
-      return new ConfigData(
+      List<PropertySource<?>> marker =
           List.of(
-              new PropertySource<ImportLocation>(location.toString(), location) {
-                @Override
-                public @Nullable Object getProperty(String property) {
-                  return null;
-                }
-              }));
+              new OriginTrackedMapPropertySource(location.toString(), new Marker(location), true));
+      return location.base == null
+          ? new ConfigData(marker)
+          : new ConfigData(marker, ConfigData.Option.PROFILE_SPECIFIC);
     }
   }
 }

@@ -19,17 +19,22 @@ import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEven
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.MutablePropertySources;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /** Reads the imported documents before any bean exists, with a client of its own. */
 final class StartupImport
     implements ApplicationListener<ApplicationEnvironmentPreparedEvent>, Ordered {
+  static final String SPRING_ORDER = "stele.config.spring-order";
+
   /** After the local configuration is loaded, and before logging is configured. */
   @Override
   public int getOrder() {
@@ -55,6 +60,7 @@ final class StartupImport
               + locations.get(0)
               + " at startup: the embedded node starts only after the configuration is loaded. Set stele.config.deferred=true and leave stele.config.refresh on, to get the documents once the cluster runs");
     }
+    boolean springOrder = binder.bind(SPRING_ORDER, Boolean.class).orElse(false);
     try (StoreClient client =
         config.deferred()
             ? null
@@ -62,21 +68,37 @@ final class StartupImport
       // All are sent first, so that an outage costs one timeout.
       List<Read> reads = new ArrayList<>();
       for (ImportLocation location : locations) {
-        for (String name : location.documents(environment)) {
+        for (ImportLocation document : location.documents(environment, springOrder)) {
           ImportedDocument unread =
-              new ImportedDocument(name, location.required && name.equals(location.name));
+              ImportedDocument.unread(document.name, document.required, springOrder);
           reads.add(
-              new Read(location, unread, client == null ? null : client.facts().get(unread.key)));
+              new Read(location, unread, client == null ? null : client.facts().get(unread.key())));
         }
       }
       for (Read read : reads) {
-        MapPropertySource imported =
-            new MapPropertySource(read.unread.getName(), read.finish(config, environment));
-        if (!environment.getPropertySources().contains(imported.getName())) {
-          environment.getPropertySources().addBefore(read.location.toString(), imported);
-        }
+        read.finish(config, environment)
+            .addBefore(read.position.toString(), environment.getPropertySources());
       }
     }
+    if (environment.getPropertySources().contains("refreshArgs")) {
+      event.getSpringApplication().addInitializers(StartupImport::removeAfterBootstrap);
+    }
+  }
+
+  /**
+   * A manual refresh repeats Spring Cloud's bootstrap, and copies its property sources over the
+   * application's. Those must stay, because they follow the store and have been checked.
+   */
+  private static void removeAfterBootstrap(ConfigurableApplicationContext bootstrap) {
+    MutablePropertySources sources = bootstrap.getEnvironment().getPropertySources();
+    bootstrap.addApplicationListener(
+        event -> {
+          if (event instanceof ContextRefreshedEvent) {
+            sources.stream()
+                .filter(it -> CurrentDocument.behind(it).isPresent())
+                .forEach(it -> sources.remove(it.getName()));
+          }
+        });
   }
 
   /**
@@ -96,11 +118,12 @@ final class StartupImport
   }
 
   private record Read(
-      ImportLocation location,
+      ImportLocation position,
       ImportedDocument unread,
       @Nullable CompletableFuture<Got<ConfigDocument>> response) {
     /** The store's version, else the cached one, else none if the application can do without. */
     CurrentDocument finish(SteleConfigProperties config, Environment environment) {
+      ImportLocation location = position.base == null ? position : position.base;
       Throwable failure = null;
       boolean fatal = false;
       try {
@@ -120,7 +143,7 @@ final class StartupImport
         if (StringUtils.hasText(config.cacheFile())) {
           return new CurrentDocument(
               unread.with(
-                  CacheFile.read(Path.of(config.cacheFile()), unread.key),
+                  CacheFile.read(Path.of(config.cacheFile()), unread.key()),
                   Origin.CACHE,
                   environment),
               failure);

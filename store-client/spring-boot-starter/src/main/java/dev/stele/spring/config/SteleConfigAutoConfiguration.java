@@ -33,19 +33,33 @@ public class SteleConfigAutoConfiguration {
   }
 
   @Bean
+  static TrialBindings steleTrialBindings(ConfigurableApplicationContext context) {
+    // Setters can have side effects, so a released application that never rebinds is spared them.
+    return new TrialBindings(
+        context,
+        hasCloud(context)
+            || context
+                .getEnvironment()
+                .getProperty(StartupImport.SPRING_ORDER, boolean.class, false));
+  }
+
+  @Bean
   ConfigRefresher steleConfigRefresher(
       StoreClient client,
       SteleConfigProperties properties,
-      ConfigurableApplicationContext context) {
-    boolean hasCloud =
-        ClassUtils.isPresent(
-            "org.springframework.cloud.context.scope.refresh.RefreshScope",
-            context.getClassLoader());
+      ConfigurableApplicationContext context,
+      TrialBindings trials) {
     return new ConfigRefresher(
         client,
         properties,
         context,
-        hasCloud ? changed -> CloudBeans.refresh(context, changed) : changed -> {});
+        trials,
+        hasCloud(context) ? changed -> CloudBeans.refresh(context, changed) : changed -> {});
+  }
+
+  private static boolean hasCloud(ConfigurableApplicationContext context) {
+    return ClassUtils.isPresent(
+        "org.springframework.cloud.context.scope.refresh.RefreshScope", context.getClassLoader());
   }
 
   /** Loaded only with spring-cloud-context. */

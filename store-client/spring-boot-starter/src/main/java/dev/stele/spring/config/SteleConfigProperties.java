@@ -8,16 +8,14 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 /**
  * The {@code stele.config.*} properties, for {@code spring.config.import=stele:NAME}.
  *
- * <p>A document can use {@code spring.config.activate.on-profile}, but cannot activate profiles or
- * import others. It overrides the file that imports it; a local {@code
- * application-PROFILE.properties} still overrides the imports of {@code application.properties}.
+ * <p>With {@code stele.config.spring-order=true}, a document gives the values that it would give as
+ * an imported file. Unlike a file, it cannot activate profiles or import others, and Spring Cloud
+ * does not decrypt its {@code {cipher}} values.
  *
- * <p>If a bean rejects a value, the previous version is applied again, and the new one is retried
- * every minute. At startup, such a value is an error. Rebinding may leave a removed property's
- * value in the bean; use {@code @RefreshScope} to return to the default. Records and other
- * constructor-bound beans can reject a value too, but change only with a restart. A plain
- * {@code @Value} is not checked until then. Spring Cloud does not decrypt {@code {cipher}} values
- * in a document.
+ * <p>If a bean rejects a value, all beans keep the previous version, and the new one is retried
+ * every minute. At startup, such a value is an error. A removed property returns to its default.
+ * Records and other constructor-bound beans can reject a value too, but change only with a restart.
+ * A plain {@code @Value} is not checked until then.
  *
  * <p>The startup waits up to {@code stele.request-timeout} for the store, and connects with the
  * {@code stele.*} properties alone, without customizers.

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring.config;
+
+import dev.stele.client.FactKey;
+import dev.stele.client.kind.ConfigDocument;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.Reader;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Locale;
+import org.springframework.boot.env.PropertySourceLoader;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.io.ByteArrayResource;
+import org.springframework.core.io.support.SpringFactoriesLoader;
+import org.springframework.util.FileCopyUtils;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.reader.UnicodeReader;
+
+/** Gives a document to the loader that Spring has for files of its format. */
+final class DocumentFormat {
+  private DocumentFormat() {}
+
+  static boolean isProperties(FactKey<ConfigDocument> key, ConfigDocument document) {
+    return document.contentType().contains("properties") || key.name().endsWith(".properties");
+  }
+
+  /** Returns all sections, active or not, in the document's order. */
+  static List<PropertySource<?>> sections(FactKey<ConfigDocument> key, ConfigDocument document)
+      throws IOException {
+    byte[] bytes = document.document();
+    if (isProperties(key, document)) {
+      return load(key, "properties", bytes);
+    }
+    String extension = ImportLocation.extension(key.name());
+    if (extension.equals(".xml")) {
+      return load(key, "xml", bytes);
+    }
+    String format = extension.isEmpty() ? document.contentType() : extension;
+    format = format.toLowerCase(Locale.ROOT);
+    if (!format.contains("yaml") && !format.contains("yml")) {
+      try {
+        bytes =
+            JsonText.toYaml(FileCopyUtils.copyToString(reader(bytes)))
+                .getBytes(StandardCharsets.UTF_8);
+      } catch (IllegalArgumentException notJson) {
+        if (format.contains("json")) {
+          throw notJson;
+        }
+      }
+    }
+    List<PropertySource<?>> sections = load(key, "yaml", bytes);
+    if (sections.stream().anyMatch(DocumentFormat::mayBeNoMapping)) {
+      requireMappings(bytes);
+    }
+    return sections;
+  }
+
+  private static List<PropertySource<?>> load(
+      FactKey<ConfigDocument> key, String extension, byte[] bytes) throws IOException {
+    ByteArrayResource resource =
+        new ByteArrayResource(bytes) {
+          @Override
+          public String getFilename() {
+            return "document." + extension;
+          }
+
+          @Override
+          public String getDescription() {
+            return key.text();
+          }
+        };
+    return SpringFactoriesLoader.loadFactories(PropertySourceLoader.class, null).stream()
+        .filter(loader -> List.of(loader.getFileExtensions()).contains(extension))
+        .findFirst()
+        .orElseThrow()
+        .load(key.text(), resource);
+  }
+
+  /** Spring gives a top-level scalar or list the name "document". */
+  static boolean mayBeNoMapping(PropertySource<?> section) {
+    return section.containsProperty("document") || section.containsProperty("document[0]");
+  }
+
+  /** Spring accepts such a file, but a document in the wrong format would drop all values. */
+  private static void requireMappings(byte[] yaml) {
+    for (Node node : new Yaml().composeAll(reader(yaml))) {
+      if (!(node instanceof MappingNode)
+          && !(node instanceof ScalarNode scalar && scalar.getValue().isEmpty())) {
+        throw new IllegalArgumentException(
+            "expected a YAML or JSON mapping; for key=value lines, set the content type text/x-java-properties");
+      }
+    }
+  }
+
+  private static Reader reader(byte[] bytes) {
+    return new UnicodeReader(new ByteArrayInputStream(bytes));
+  }
+}
