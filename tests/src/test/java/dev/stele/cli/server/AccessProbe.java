@@ -2,6 +2,7 @@
 package dev.stele.cli.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
@@ -26,13 +27,16 @@ import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import java.io.IOException;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +47,16 @@ import org.jspecify.annotations.Nullable;
 final class AccessProbe implements AutoCloseable {
   static final String SERVED = "served";
   static final String REFUSED = "refused";
+
+  /** A stream has ended as at its credential's expiry, so that the client opens it again. */
+  static final String EXPIRED = "expired";
+
+  private static final Pattern REFUSAL =
+      Pattern.compile(
+          "UNAUTHENTICATED|PERMISSION_DENIED|FORBIDDEN|PermissionDenied|user name is empty"
+              + "|may not write lease/");
+  private static final Pattern NO_LEADER = Pattern.compile("code=UNAVAILABLE.*leader");
+  private static final Pattern DISCONNECT = Pattern.compile("GOAWAY|Network closed");
 
   private final String address;
   private final boolean isEtcd;
@@ -101,9 +115,13 @@ final class AccessProbe implements AutoCloseable {
       renewal = "ID: " + field(LeaseGrpc.getLeaseGrantMethod(), "TTL: 3000", "ID");
       lease = new Call(LeaseGrpc.getLeaseKeepAliveMethod());
     } else {
+      // Like etcd's, the watch must outlast a pause in which a relay hears from no leader.
       watch =
           new Call(WatchGrpc.getWatchMethod())
-              .send("create { watch_id: 1 now: true selector { prefix: 'config/" + name + "' } }");
+              .send(
+                  "create { watch_id: 1 now: true stay_without_leader: true selector { prefix: 'config/"
+                      + name
+                      + "' } }");
       String own = "name: '" + UUID.randomUUID() + "' ";
       renewal =
           "leases { "
@@ -115,7 +133,7 @@ final class AccessProbe implements AutoCloseable {
       lease = new Call(LeasesGrpc.getKeepAliveMethod());
     }
     assertThat(watch.outcome("created")).isEqualTo(SERVED);
-    assertThat(renew()).isEqualTo(SERVED);
+    assertThat(withALeader(this::renew)).isEqualTo(SERVED);
   }
 
   /** A field of the response to a call that must succeed. */
@@ -141,8 +159,23 @@ final class AccessProbe implements AutoCloseable {
         .outcome("header");
   }
 
+  /** A relay that has lost the leader ends the stream, and a client then opens another. */
   private String renew() throws Exception {
-    return Objects.requireNonNull(lease).send(renewal).outcome("TTL|renewed_ttl_millis");
+    Call open = Objects.requireNonNull(lease);
+    String outcome = open.send(renewal).outcome("TTL|renewed_ttl_millis");
+    if (NO_LEADER.matcher(outcome).find()) {
+      lease = new Call(open.method);
+    }
+    return outcome;
+  }
+
+  /** A relay's pause says nothing about access, so the call is repeated until it has an answer. */
+  private static String withALeader(Callable<String> call) {
+    return await()
+        .atMost(LocalRelay.TIMEOUT)
+        .pollDelay(Duration.ZERO)
+        .pollInSameThread()
+        .until(call, outcome -> !NO_LEADER.matcher(outcome).find());
   }
 
   /** A certificate is presented with a new connection, and a token with each call. */
@@ -161,13 +194,13 @@ final class AccessProbe implements AutoCloseable {
         "watch",
         Objects.requireNonNull(watch).outcome("events"),
         "lease",
-        renew(),
+        withALeader(this::renew),
         "read",
-        read(),
+        withALeader(this::read),
         "write",
-        write("a"),
+        withALeader(() -> write("a")),
         "new call",
-        newCall());
+        withALeader(this::newCall));
   }
 
   /** Waits until the server ends the idle watch. */
@@ -224,25 +257,42 @@ final class AccessProbe implements AutoCloseable {
           received.poll(30, TimeUnit.SECONDS), "no response to " + method.getFullMethodName());
     }
 
-    /** Served if the next response has {@code field}. Any end of a stream is a refusal. */
+    /**
+     * Served if the next response has {@code field}, and refused if the caller's access is the
+     * cause. Any other failure, such as a node without a leader, is returned as its text.
+     */
     String outcome(String field) throws InterruptedException {
       Object response = next();
       String text = response.toString();
       if (response instanceof Status status) {
-        boolean isRefusal =
-            text.matches("(?s).*(UNAUTHENTICATED|PERMISSION_DENIED|user name is empty).*")
-                // A rejected certificate ends the connection.
-                || (status.getCode() == Status.Code.UNAVAILABLE && files.certificate().isPresent());
-        return isRefusal || !method.getType().serverSendsOneMessage() ? REFUSED : text;
+        return outcome(status);
       }
       if (text.matches("(?s).*\\b(canceled:|ended \\{|lost:).*")) {
-        return REFUSED;
+        return REFUSAL.matcher(text).find() ? REFUSED : text;
       }
       if (text.matches("(?s).*\\b(" + field + ")\\b.*")) {
         return SERVED;
       }
       // etcd reports a lost lease by a TTL of 0. What remains are progress notifications.
-      return response instanceof LeaseKeepAliveResponse ? REFUSED : outcome(field);
+      return response instanceof LeaseKeepAliveResponse ? "the lease has ended" : outcome(field);
+    }
+
+    private String outcome(Status status) {
+      String text = status.toString();
+      boolean isDisconnected =
+          status.getCode() == Status.Code.UNAVAILABLE
+              && files.certificate().isPresent()
+              && (status.getCause() != null || DISCONNECT.matcher(text).find());
+      if (REFUSAL.matcher(text).find()) {
+        return REFUSED;
+      }
+      if (method.getType().serverSendsOneMessage()) {
+        // A rejected certificate ends the connection.
+        return isDisconnected ? REFUSED : text;
+      }
+      return status.isOk() || isDisconnected || text.contains("stream has expired")
+          ? EXPIRED
+          : text;
     }
 
     @Override

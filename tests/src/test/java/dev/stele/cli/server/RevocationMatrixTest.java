@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.server;
 
+import static dev.stele.cli.server.AccessProbe.EXPIRED;
 import static dev.stele.cli.server.AccessProbe.REFUSED;
 import static dev.stele.cli.server.AccessProbe.SERVED;
 import static dev.stele.cli.server.LocalRelay.TIMEOUT;
@@ -91,6 +92,14 @@ final class RevocationMatrixTest {
   private record Way(Set<Kind> kinds, String steps, String remains) {
     boolean takesTime() {
       return steps.startsWith(EXPIRY) || steps.equals(CA_REMOVAL) || steps.endsWith("--keep 3s");
+    }
+
+    /** Only a credential that ends with time may end a stream without a refusal. */
+    List<String> outcomes() {
+      if (!remains.isEmpty()) {
+        return List.of(SERVED);
+      }
+      return takesTime() ? List.of(REFUSED, EXPIRED) : List.of(REFUSED);
     }
   }
 
@@ -452,7 +461,7 @@ final class RevocationMatrixTest {
         Map<String, String> outcomes = probe.outcomes();
         assertThat(outcomes.values())
             .as("%s (the relay is %s): %s", probe, relay.endpoint(), outcomes)
-            .containsOnly(way.remains().isEmpty() ? REFUSED : SERVED);
+            .isSubsetOf(way.outcomes());
       }
       close();
     }
