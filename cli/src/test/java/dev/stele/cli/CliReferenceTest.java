@@ -30,7 +30,7 @@ final class CliReferenceTest {
   private static final String TABLE = "\n| option | description |\n|---|---|\n";
 
   /** An option that this many commands have, with the same text, is described only once. */
-  private static final int COMMON = 10;
+  private static final int COMMON = 4;
 
   @Test
   void theReferenceIsCurrent() throws IOException {
@@ -50,6 +50,7 @@ final class CliReferenceTest {
     Map<String, Long> counts =
         commands.stream()
             .flatMap(CliReferenceTest::arguments)
+            .filter(ArgSpec::isOption)
             .map(CliReferenceTest::row)
             .collect(groupingBy(Function.identity(), TreeMap::new, counting()));
     counts.values().removeIf(count -> count < COMMON);
@@ -146,10 +147,10 @@ final class CliReferenceTest {
         + commonLine(command, common, usual);
   }
 
-  /** Empty if that example would only repeat the heading. */
+  /** Empty if that example has at most one argument, and so only repeats the synopsis. */
   private static String firstExample(CommandSpec command, Help help) {
     String first = help.footer().split("\\R(?=  \\S.*stele |  stele )", 2)[0];
-    return first.isBlank() || first.strip().equals(command.qualifiedName())
+    return first.strip().matches("(" + command.qualifiedName() + "( \\S+)?)?")
         ? ""
         : "Example:\n" + first;
   }

@@ -35,7 +35,7 @@ final class ConfigReferenceTest {
             setting.name(),
             setting.environmentVariable(),
             value.isEmpty() ? "empty" : "`" + value + "`",
-            setting.accepts(),
+            value.isEmpty() ? setting.accepts().replace(", or empty", "") : setting.accepts(),
             setting.doc());
   }
 }
