@@ -20,7 +20,6 @@
   </properties>
 
   <dependencies>
-    <!-- Unused here. Earlier releases of this artifact contained dev.stele.tls, and programs may rely on that. -->
     <dependency>
       <groupId>dev.stele</groupId>
       <artifactId>stele-tls</artifactId>

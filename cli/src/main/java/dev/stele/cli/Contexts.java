@@ -3,6 +3,8 @@ package dev.stele.cli;
 
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.WholeFile;
+import dev.stele.tls.internal.PlatformFiles;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.FileChannel;
@@ -13,14 +15,11 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileOwnerAttributeView;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -45,8 +44,6 @@ public final class Contexts {
   private static final String CERT = ".cert";
   private static final String KEY = ".key";
   private static final String TOKEN = ".token-file";
-  private static final Set<PosixFilePermission> OWNER_ONLY =
-      PosixFilePermissions.fromString("rwx------");
 
   private final Path file;
   private final Map<String, String> settings = new TreeMap<>();
@@ -72,19 +69,16 @@ public final class Contexts {
       throw CliException.badInput("HOME", "HOME is not set, so contexts cannot be stored");
     }
     try {
-      Files.createDirectories(file.getParent(), PosixFilePermissions.asFileAttribute(OWNER_ONLY));
+      PrivateFiles.createDirectories(file.getParent());
     } catch (IOException failure) {
-      // Java 17 does not treat a symlink to a directory as a directory.
-      if (!Files.isDirectory(file.getParent())) {
-        throw CliException.file(file, failure);
-      }
+      throw CliException.file(file, failure);
     }
     // The file itself is replaced, so it cannot carry the lock.
     Path lock = file.resolveSibling(".contexts.lock");
     try (FileChannel channel =
         FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
       keepUsable(lock);
-      channel.lock();
+      PlatformFiles.lock(lock, channel);
       change.accept(of(terminal));
     } catch (IOException failure) {
       throw CliException.file(lock, failure);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -44,7 +45,7 @@ public record FileAccess(int mode, int uid, int gid) {
     }
   }
 
-  static boolean isSupported(Path file) {
+  private static boolean isSupported(Path file) {
     return file.getFileSystem().supportedFileAttributeViews().contains("unix");
   }
 
@@ -71,6 +72,20 @@ public record FileAccess(int mode, int uid, int gid) {
     }
     if (!Optional.of(mode).equals(of(replacement).map(FileAccess::mode))) {
       Files.setAttribute(replacement, "unix:mode", mode, LinkOption.NOFOLLOW_LINKS);
+    }
+  }
+
+  /** Like {@link #giveTo}, but where there are no modes, it keeps or restricts the ACL. */
+  static void inherit(Path replacement, Path replaced, Optional<FileAccess> access)
+      throws IOException {
+    if (isSupported(replaced)) {
+      if (access.isPresent()) {
+        access.get().giveTo(replacement, replaced);
+      }
+    } else if (Files.exists(replaced)) {
+      PrivateFiles.copyAcl(replaced, replacement);
+    } else if (access.isPresent() && (access.get().mode & (GROUP_READS | OTHERS_READ)) == 0) {
+      PrivateFiles.restrictAcl(replacement);
     }
   }
 

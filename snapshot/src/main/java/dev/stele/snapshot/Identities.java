@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
+import dev.stele.snapshot.internal.NativeLoader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PushbackInputStream;
@@ -82,6 +83,7 @@ public final class Identities {
 
   /** Opens a file as {@link #decrypt} does. */
   public InputStream open(Path file) throws IOException {
+    NativeLoader.offer(file);
     return decrypt(Files.newInputStream(file));
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
+import dev.stele.tls.internal.PlatformFiles;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
@@ -11,7 +13,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.Set;
@@ -43,10 +44,9 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
     while (true) {
       String unique = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
       Path path = file.resolveSibling(name + "." + unique + WholeFile.PART_SUFFIX);
-      Optional<FileAccess> wanted = access.filter(any -> FileAccess.isSupported(file));
-      PartFile part = create(path, wanted.isPresent());
+      PartFile part = create(path, access.isPresent());
       try {
-        if (part.prepare(file, wanted)) {
+        if (part.prepare(file, access)) {
           return part;
         }
       } catch (IOException | RuntimeException e) {
@@ -65,11 +65,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
       return new PartFile(
           path,
           ownerOnly
-              ? FileChannel.open(
-                  path,
-                  options,
-                  PosixFilePermissions.asFileAttribute(
-                      PosixFilePermissions.fromString("rw-------")))
+              ? FileChannel.open(path, options, PrivateFiles.mode(path, "rw-------"))
               : FileChannel.open(path, options));
     } catch (IOException e) {
       OPEN.remove(path);
@@ -85,9 +81,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
   /** Returns false if another writer deleted the part file before it was locked. */
   private boolean prepare(Path file, Optional<FileAccess> access) throws IOException {
     try {
-      if (access.isPresent()) {
-        access.get().giveTo(path, file);
-      }
+      FileAccess.inherit(path, file, access);
     } catch (IOException e) {
       if (Files.notExists(path)) {
         return false;
@@ -95,7 +89,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
       throw e;
     }
     try {
-      channel.lock();
+      PlatformFiles.lock(path, channel);
     } catch (IOException noLocks) {
       // The file system has no locks, so deleteAbandoned cannot lock the file either.
     }
@@ -120,7 +114,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
       return;
     }
     try (FileChannel other = FileChannel.open(part, StandardOpenOption.READ)) {
-      if (other.tryLock(0, Long.MAX_VALUE, true) != null) {
+      if (PlatformFiles.tryLock(part, other, true)) {
         Files.delete(part);
       }
     } catch (IOException notOurs) {

@@ -4,6 +4,7 @@ package dev.stele.snapshot;
 import dev.stele.snapshot.FactBlock.FactReader;
 import dev.stele.snapshot.Frame.FrameReader;
 import dev.stele.snapshot.SnapshotException.Problem;
+import dev.stele.snapshot.internal.NativeLoader;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -62,6 +63,7 @@ public final class SnapshotReader implements AutoCloseable {
 
   /** Opens a file. */
   public static SnapshotReader open(Path file) throws IOException {
+    NativeLoader.offer(file);
     return new SnapshotReader(Files.newInputStream(file));
   }
 

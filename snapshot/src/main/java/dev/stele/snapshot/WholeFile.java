@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
+import dev.stele.snapshot.internal.NativeLoader;
 import dev.stele.tls.internal.PlatformFiles;
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
@@ -12,17 +13,15 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 
 /**
  * Writes files atomically, even if the process or the machine crashes. It writes and syncs a
  * temporary file next to the target, and then renames it.
  *
- * <p>A replaced file keeps its mode, owner and group. Symbolic links are followed and preserved. A
- * pipe or a device cannot be replaced, so it is written directly.
+ * <p>A replaced file keeps its mode, owner and group, or its ACL on Windows. Symbolic links are
+ * followed and preserved. A pipe or a device cannot be replaced, so it is written directly.
  */
 public final class WholeFile {
   /** The suffix of an unfinished file. One that was left behind is safe to delete. */
@@ -63,11 +62,12 @@ public final class WholeFile {
       }
     }
     Path file = destination(target);
+    NativeLoader.offer(file);
     Optional<FileAccess> access = FileAccess.of(file).or(() -> ifNew);
     try (PartFile part = PartFile.beside(file, access)) {
       T result = writeTo(target, Channels.newOutputStream(part.channel()), content);
       force(target, part.channel());
-      Files.move(part.path(), file, StandardCopyOption.ATOMIC_MOVE);
+      PlatformFiles.renameBeforeSync(part.path(), file);
       DirectorySync.sync(file.getParent());
       return result;
     }
@@ -78,7 +78,7 @@ public final class WholeFile {
     try {
       // This also lets the kernel reject a symlink that another user planted in a directory like
       // /tmp.
-      if (Files.readAttributes(path, BasicFileAttributes.class).isOther()) {
+      if (PlatformFiles.isDevice(path)) {
         return true;
       }
     } catch (NoSuchFileException absent) {

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,7 +25,7 @@ final class WholeFileTest {
   @TempDir private Path folder;
 
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "needs /dev/full")
   void aFullDiskIsNamedWithTheFile() throws IOException {
     Path file = Files.createSymbolicLink(folder.resolve("backup.snapshot"), Path.of("/dev/full"));
     assertThatThrownBy(
@@ -66,6 +67,7 @@ final class WholeFileTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs POSIX permissions")
   void modeOwnerAndGroupAreKeptAndHoldBeforeAnythingIsWritten() throws IOException {
     Path file = Files.writeString(folder.resolve("a"), "older");
     if (Files.getAttribute(file, "unix:uid").equals(0)) {
@@ -90,6 +92,7 @@ final class WholeFileTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs symbolic links")
   void linksStayAndTheirTargetIsWrittenEvenIfItIsMissing() throws IOException {
     Path real = Files.createDirectory(folder.resolve("real")).resolve("a");
     Path first = Files.createSymbolicLink(folder.resolve("first"), Path.of("real/a"));
@@ -129,7 +132,7 @@ final class WholeFileTest {
 
   /** Some shared folders are of such file systems: nothing could be saved or published there. */
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "needs /proc")
   void unsupportedDirectorySyncIsNotAFailure() {
     assertThatCode(() -> WholeFile.sync(Path.of("/proc/self"))).doesNotThrowAnyException();
     assertThatThrownBy(() -> WholeFile.sync(folder.resolve("none")))

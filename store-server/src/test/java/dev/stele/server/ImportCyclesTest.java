@@ -3,6 +3,7 @@ package dev.stele.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +44,10 @@ final class ImportCyclesTest {
     Map<String, Set<String>> uses = new TreeMap<>();
     for (Path source : SourceSizeTest.productionSources()) {
       String name =
-          source.toString().replaceAll(".*/src/main/java/|\\.java$", "").replace('/', '.');
+          source
+              .toString()
+              .replace(File.separatorChar, '.')
+              .replaceAll(".*\\.src\\.main\\.java\\.|\\.java$", "");
       uses.put(name, uses(name, Files.readString(source)));
     }
     FACTORIES.forEach((from, to) -> assertThat(uses.get(from).remove(to)).as(from).isTrue());

@@ -3,6 +3,7 @@ package dev.stele.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,7 +47,9 @@ final class MachineDefaultsTest {
       defaultsIn(Files.readString(source)).forEach(use -> found.add(source + ": " + use));
     }
     // A time that the user types without a zone is local by design.
-    assertThat(found.removeIf(it -> it.endsWith("cli/LocalZone.java: ZoneId.systemDefault(")))
+    assertThat(
+            found.removeIf(
+                it -> it.endsWith(File.separator + "LocalZone.java: ZoneId.systemDefault(")))
         .isTrue();
     assertThat(found).as("name the locale, the zone or the charset").isEmpty();
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
+import dev.stele.tls.internal.PlatformFiles;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -10,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
@@ -215,25 +216,24 @@ public final class PemFiles {
         throw new IOException(e);
       }
     }
-    write(file, text.toString(), "rw-r--r--", replace);
+    write(file, text.toString(), false, replace);
   }
 
   /** Writes a key in the same way; only the file's owner may read it. */
   public static void write(Path file, PrivateKey key, boolean replace) throws IOException {
-    write(file, text(KEY, key.getEncoded()), "rw-------", replace);
+    write(file, text(KEY, key.getEncoded()), true, replace);
   }
 
-  private static void write(Path file, String text, String mode, boolean replace)
+  private static void write(Path file, String text, boolean isSecret, boolean replace)
       throws IOException {
     boolean posix = FileSystems.getDefault().supportedFileAttributeViews().contains("posix");
-    FileAttribute<?>[] attributes =
-        posix
-            ? new FileAttribute<?>[] {
-              PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode))
-            }
-            : new FileAttribute<?>[0];
+    FileAttribute<?>[] attributes = PrivateFiles.mode(file, isSecret ? "rw-------" : "rw-r--r--");
     if (!replace) {
-      Files.writeString(Files.createFile(file, attributes), text);
+      Files.createFile(file, attributes);
+      if (isSecret) {
+        PrivateFiles.restrictAcl(file);
+      }
+      Files.writeString(file, text);
       return;
     }
     // Replace atomically: a concurrent reader sees either the old file or the new one.
@@ -243,6 +243,11 @@ public final class PemFiles {
         Files.createTempFile(
             target.getParent(), target.getFileName().toString(), ".new", attributes);
     try {
+      if (exists) {
+        PrivateFiles.copyAcl(target, whole);
+      } else if (isSecret) {
+        PrivateFiles.restrictAcl(whole);
+      }
       Files.writeString(whole, text);
       if (exists && posix) {
         // A node that runs as another user must still be able to read its renewed files.
@@ -254,7 +259,7 @@ public final class PemFiles {
         view.setOwner(old.owner());
         view.setPermissions(old.permissions());
       }
-      Files.move(whole, target, StandardCopyOption.ATOMIC_MOVE);
+      PlatformFiles.rename(whole, target);
     } finally {
       Files.deleteIfExists(whole);
     }

@@ -5,6 +5,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.Terminal;
 import dev.stele.snapshot.WholeFile;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.BindException;
@@ -13,15 +14,12 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -265,12 +263,10 @@ public final class DevCluster {
 
     private final Path data;
     private final FileChannel channel;
-    private final FileLock lock;
 
-    private DevDirectory(Path data, FileChannel channel, FileLock lock) {
+    private DevDirectory(Path data, FileChannel channel) {
       this.data = data;
       this.channel = channel;
-      this.lock = lock;
     }
 
     /** Locks the directory, and creates it if it is missing. */
@@ -283,27 +279,19 @@ public final class DevCluster {
       Files.createDirectories(data);
       FileChannel channel =
           FileChannel.open(data.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-      FileLock lock = channel.tryLock();
-      if (lock == null) {
+      if (!PlatformFiles.tryLock(data.resolve(LOCK), channel, false)) {
         channel.close();
         throw CliException.fileUnavailable(
                 "cannot lock " + data + ": another 'stele dev' is using it")
             .withAdvice("Wait for that command to finish, or choose another --data.");
       }
-      return new DevDirectory(data, channel, lock);
+      return new DevDirectory(data, channel);
     }
 
     /** Deletes what the cluster has written, and nothing else; it must not run. */
     void wipe() throws IOException {
       for (Path written : DevPlan.written(data)) {
-        if (!Files.exists(written, LinkOption.NOFOLLOW_LINKS)) {
-          continue;
-        }
-        try (Stream<Path> all = Files.walk(written)) {
-          for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-            Files.delete(path);
-          }
-        }
+        PlatformFiles.deleteTree(written);
       }
     }
 
@@ -336,7 +324,6 @@ public final class DevCluster {
 
     @Override
     public void close() throws IOException {
-      lock.release();
       channel.close();
     }
   }

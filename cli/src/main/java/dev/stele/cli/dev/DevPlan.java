@@ -12,10 +12,10 @@ import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateIssuer.Issued;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.PemFiles;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -244,10 +244,8 @@ public record DevPlan(
   }
 
   private static void writePrivately(Path file, String text) throws IOException {
-    boolean posix = file.getFileSystem().supportedFileAttributeViews().contains("posix");
-    if (posix && !Files.exists(file)) {
-      var ownerOnly = PosixFilePermissions.fromString("rw-------");
-      Files.createFile(file, PosixFilePermissions.asFileAttribute(ownerOnly));
+    if (!Files.exists(file)) {
+      PrivateFiles.createFile(file);
     }
     Files.writeString(file, text);
   }

@@ -5,11 +5,11 @@ import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -118,9 +118,7 @@ record EtcdMember(String id, List<NodeAddress> nodes, boolean joins) {
       created.push(at);
     }
     for (Path directory : created) {
-      Files.createDirectories(
-          directory,
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      PrivateFiles.createDirectories(directory);
       // A member that loses its directory in a power failure could vote twice.
       DurableFiles.REAL.sync(directory.getParent());
     }

@@ -73,7 +73,7 @@ final class RestoredDirectory {
     }
     Path aside = member.resolve("imported");
     DurableFiles.REAL.delete(aside);
-    Files.move(snap, aside);
+    DurableFiles.REAL.rename(snap, aside);
     DurableFiles.REAL.delete(member.resolve("wal"));
     DurableFiles.REAL.sync(member);
     terminal.note(

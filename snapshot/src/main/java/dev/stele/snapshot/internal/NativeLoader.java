@@ -2,31 +2,44 @@
 package dev.stele.snapshot.internal;
 
 import com.github.luben.zstd.util.Native;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.Stream;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Loads native libraries, which must be unpacked into a directory that allows execution. Hardened
- * hosts mount the temporary directory {@code noexec}, so it tries several.
+ * hosts mount the temporary directory {@code noexec} or read-only, so it tries several.
  */
 public final class NativeLoader {
-  private static final String PROPERTY = "stele.native-dir";
-  private static final String VARIABLE = "STELE_NATIVE_DIR";
+  /**
+   * How the system refuses to run a file because of where it is, also under SELinux or AppLocker.
+   */
+  private static final Pattern REFUSED =
+      Pattern.compile("failed to map segment|not permitted|denied|policy");
 
   private NativeLoader() {}
 
   /** One attempt to load a library. */
   @FunctionalInterface
   public interface Library {
-    /** Unpacks the library into {@code directory}, which is new and private, and loads it. */
+    /**
+     * Unpacks the library into {@code directory}, which is new and private, and loads it.
+     *
+     * @throws UnsatisfiedLinkError if the library is missing or does not run
+     */
     void loadFrom(Path directory) throws IOException;
+  }
+
+  /**
+   * Names a file or directory that the program works with. Its volume is the last resort for
+   * unpacking: in a container, it may be the only writable one.
+   */
+  public static void offer(Path path) {
+    NativeDirectories.offer(path);
   }
 
   /**
@@ -50,64 +63,81 @@ public final class NativeLoader {
   }
 
   /**
+   * Tells a copy of Netty where to unpack its library, unless the temporary directory will do.
+   * Netty tries only once, has such a library only for Linux, and works without it.
+   *
+   * @param property that copy's name for {@code io.netty.native.workdir}
+   */
+  public static void directNetty(String property) {
+    if (System.getProperty(property) == null && System.getProperty("os.name").equals("Linux")) {
+      NativeDirectories.insteadOfTemporary()
+          .ifPresent(directory -> System.setProperty(property, directory.toString()));
+    }
+  }
+
+  /**
    * Loads a library from the first directory that works, and deletes the unpacked copy.
    *
    * @param preferred a directory from the library's own setting, which is tried first
-   * @throws IOException if none works; the message has each failure, and the remedy
+   * @throws IOException if none works; the message has the cause, and the remedy
    */
   public static void load(String name, @Nullable String preferred, Library library)
       throws IOException {
     List<String> failures = new ArrayList<>();
-    for (Path parent : directories(preferred)) {
+    String unfit = null;
+    for (Path parent : NativeDirectories.all(preferred)) {
       try {
-        Path directory = Files.createTempDirectory(Files.createDirectories(parent), "stele-");
+        Path directory = NativeDirectories.createIn(parent);
         try {
           library.loadFrom(directory);
           return;
         } finally {
-          delete(directory);
+          NativeDirectories.delete(directory);
         }
       } catch (IOException | RuntimeException | LinkageError e) {
         failures.add(parent + " (" + e.toString().lines().findFirst().orElse("") + ")");
+        if (unfit == null && e instanceof UnsatisfiedLinkError && !isCause(parent, e)) {
+          unfit = String.valueOf(e.getMessage()).replaceAll("\\s*\\R\\s*", "; ");
+        }
       }
+    }
+    if (unfit != null) {
+      throw new IOException(
+          "cannot load the native library of %s on %s %s: %s%s"
+              .formatted(
+                  name,
+                  System.getProperty("os.name"),
+                  System.getProperty("os.arch"),
+                  unfit,
+                  remedy(unfit)));
     }
     throw new IOException(
         ("cannot load the native library of %s from %s. Set %s or TMPDIR (in Java: -D%s) to a"
-                + " writable directory that is not mounted noexec")
-            .formatted(name, String.join(" or ", failures), VARIABLE, PROPERTY));
+                + " writable directory that is not mounted noexec, and has an ASCII path on Windows")
+            .formatted(
+                name,
+                String.join(" or ", failures),
+                NativeDirectories.VARIABLE,
+                NativeDirectories.PROPERTY));
   }
 
-  private static Set<Path> directories(@Nullable String preferred) {
-    Set<Path> directories = new LinkedHashSet<>();
-    add(directories, preferred, "");
-    add(directories, System.getProperty(PROPERTY), "");
-    add(directories, System.getenv(VARIABLE), "");
-    add(directories, System.getProperty("java.io.tmpdir"), "");
-    // systemd sets the first for a service, which may have no home directory.
-    add(directories, System.getenv("CACHE_DIRECTORY"), "");
-    add(directories, System.getenv("XDG_CACHE_HOME"), "stele");
-    String home = System.getProperty("user.home", "");
-    // It is "?" for a user without an entry in /etc/passwd.
-    if (Path.of(home).isAbsolute()) {
-      add(directories, home, ".cache/stele");
+  /** Whether another directory could help. The system's message may be localized. */
+  private static boolean isCause(Path directory, Throwable failure) {
+    if (REFUSED.matcher(String.valueOf(failure.getMessage())).find()) {
+      return true;
     }
-    return directories;
+    // On Windows, the JVM loads libraries by a path in the system's code page.
+    return PlatformFiles.isWindows(directory)
+        ? directory.toString().chars().anyMatch(it -> it > 127)
+        : !NativeDirectories.allowsExecution(directory);
   }
 
-  private static void add(Set<Path> directories, @Nullable String parent, String child) {
-    if (parent != null && !parent.isEmpty()) {
-      directories.add(Path.of(parent, child).toAbsolutePath());
+  private static String remedy(String failure) {
+    if (failure.contains("libstdc++") || failure.contains("libgcc")) {
+      return ". Install the C++ runtime (on Alpine: apk add libstdc++)";
     }
-  }
-
-  private static void delete(Path directory) {
-    try (Stream<Path> files = Files.list(directory)) {
-      for (Path file : files.toList()) {
-        Files.delete(file);
-      }
-      Files.delete(directory);
-    } catch (IOException inUse) {
-      // Windows keeps a loaded library's file.
-    }
+    return failure.contains("dependent libraries")
+        ? ". Install the Microsoft Visual C++ Redistributable"
+        : "";
   }
 }

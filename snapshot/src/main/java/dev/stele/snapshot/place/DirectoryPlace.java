@@ -4,14 +4,14 @@ package dev.stele.snapshot.place;
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.FileFailure;
 import dev.stele.snapshot.WholeFile;
+import dev.stele.snapshot.internal.NativeLoader;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
@@ -37,6 +37,7 @@ public final class DirectoryPlace implements SnapshotPlace {
   DirectoryPlace(Path folder, FileOperations disk) {
     this.folder = folder.toAbsolutePath();
     this.disk = disk;
+    NativeLoader.offer(folder);
   }
 
   @Override
@@ -198,19 +199,17 @@ public final class DirectoryPlace implements SnapshotPlace {
         WholeFile.sync(path);
         return;
       }
-      try (FileChannel channel = FileChannel.open(path, StandardOpenOption.WRITE)) {
-        channel.force(true);
-      }
+      PlatformFiles.sync(path);
     }
 
     /** Renames a file, replacing the target if it exists. */
     default void rename(Path from, Path to) throws IOException {
-      Files.move(from, to, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+      PlatformFiles.renameBeforeSync(from, to);
     }
 
     /** Deletes a file if it exists. */
     default void delete(Path file) throws IOException {
-      Files.deleteIfExists(file);
+      PlatformFiles.delete(file);
     }
   }
 }

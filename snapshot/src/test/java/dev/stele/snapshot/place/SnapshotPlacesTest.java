@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.snapshot.SnapshotReader;
+import dev.stele.tls.internal.PlatformFiles;
 import java.lang.reflect.InvocationTargetException;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -89,8 +90,9 @@ final class SnapshotPlacesTest {
   @Test
   void withoutTheSdkBucketsAreRejectedAndFoldersWork() throws Exception {
     URL classes = SnapshotReader.class.getProtectionDomain().getCodeSource().getLocation();
+    URL shared = PlatformFiles.class.getProtectionDomain().getCodeSource().getLocation();
     try (URLClassLoader bare =
-        new URLClassLoader(new URL[] {classes}, ClassLoader.getPlatformClassLoader())) {
+        new URLClassLoader(new URL[] {classes, shared}, ClassLoader.getPlatformClassLoader())) {
       var open = bare.loadClass(SnapshotPlaces.class.getName()).getMethod("open", String.class);
       assertThat(open.invoke(null, temporary.toString())).hasToString(temporary.toString());
       assertThatThrownBy(() -> open.invoke(null, "s3://bucket/prefix"))

@@ -362,9 +362,11 @@ final class SnapshotPublisherTest {
         new ForwardingPlace(place) {
           @Override
           public InputStream read(PublishedSnapshot snapshot) throws IOException {
-            byte[] bytes = super.read(snapshot).readAllBytes();
-            bytes[bytes.length - 10] ^= 1;
-            return new ByteArrayInputStream(bytes);
+            try (InputStream in = super.read(snapshot)) {
+              byte[] bytes = in.readAllBytes();
+              bytes[bytes.length - 10] ^= 1;
+              return new ByteArrayInputStream(bytes);
+            }
           }
         };
     assertThatThrownBy(() -> publisher(lying, 0).publishOnce())

@@ -9,12 +9,14 @@ import dev.stele.server.common.LockFile;
 import dev.stele.server.common.Marker;
 import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Damage;
+import dev.stele.tls.internal.FileNames;
+import dev.stele.tls.internal.PlatformFiles;
+import java.io.File;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
@@ -41,13 +43,16 @@ public final class DataDirectory implements AutoCloseable {
 
   static final String LOCK_FILE = "lock";
 
+  /** That of a file in a checkpoint that is being written. An anchor adds to it. */
+  private static final int LONGEST_INNER_PATH = File.separatorChar == '/' ? 160 : 99;
+
   private final Path root;
   private final FileChannel lock;
 
   /** As configured, so that a changed symbolic link is noticed too. */
   private final Path lockPath;
 
-  private final @Nullable Object lockKey;
+  private final Object lockKey;
 
   /** Null until {@link #load}. */
   private volatile @Nullable DataMarker marker;
@@ -78,6 +83,9 @@ public final class DataDirectory implements AutoCloseable {
    */
   static DataDirectory acquire(Path directory) {
     try {
+      Path existing = FileNames.existingPart(directory);
+      Path missing = existing.relativize(directory.toAbsolutePath());
+      requireUsable("node.data-dir", existing.toRealPath().resolve(missing));
       Path root = madeDurably(directory).toRealPath();
       FileChannel lock = lock(root);
       try {
@@ -89,6 +97,15 @@ public final class DataDirectory implements AutoCloseable {
       }
     } catch (IOException e) {
       throw StartFailure.ofFolder(directory, e);
+    }
+  }
+
+  /** Refuses a path that RocksDB cannot use. Its own error would blame the disk. */
+  static void requireUsable(String name, Path directory) {
+    Optional<String> problem = FileNames.nativeProblem(directory, LONGEST_INNER_PATH);
+    if (problem.isPresent()) {
+      throw new DataDirectoryException(
+          "cannot use %s %s: %s. Choose another path.".formatted(name, directory, problem.get()));
     }
   }
 
@@ -135,8 +152,8 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** The inode of an open file is stable. Reading the file instead would release its lock. */
-  private @Nullable Object lockKey() throws IOException {
-    return Files.readAttributes(lockPath, BasicFileAttributes.class).fileKey();
+  private Object lockKey() throws IOException {
+    return PlatformFiles.identity(lockPath);
   }
 
   /** Moves the data into a subdirectory. Call {@link #load} afterwards. */
@@ -171,9 +188,10 @@ public final class DataDirectory implements AutoCloseable {
   public static void discardIfAwaiting(Path directory) throws IOException {
     // Renamed first, because a node refuses a directory that is half deleted.
     Path discarded = directory.resolveSibling(directory.getFileName() + ".discarded");
-    try (FileChannel unused = lock(directory)) {
+    try (FileChannel lock = lock(directory)) {
       if (awaitsCluster(directory)) {
         DurableFiles.REAL.delete(discarded);
+        PlatformFiles.unlockToMove(directory, lock);
         DurableFiles.REAL.rename(directory, discarded);
         DurableFiles.REAL.sync(directory.toAbsolutePath().getParent());
         DurableFiles.REAL.delete(discarded);

@@ -21,14 +21,14 @@ import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotHeader.Recovery;
 import dev.stele.snapshot.SnapshotSummary;
 import dev.stele.snapshot.WholeFile;
+import dev.stele.tls.internal.PlatformFiles;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -81,11 +81,10 @@ public final class DataRecovery {
     }
     // A fixed name, so that the next run removes what an interrupted one left.
     Path scratch = target.resolveSibling("." + target.getFileName() + ".recovering");
+    DataDirectory.requireUsable("the working directory", scratch);
     try (FileChannel unused = lock(directory)) {
       DurableFiles.REAL.delete(scratch);
-      Files.createDirectory(
-          scratch,
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      PrivateFiles.createDirectory(scratch);
       try {
         copy(DataParts.STORE.in(directory), DataParts.STORE.in(scratch));
         NativeLibrary.load(scratch.resolve(DataDirectory.LIBRARIES));
@@ -194,12 +193,8 @@ public final class DataRecovery {
       return null;
     }
     FileChannel channel = FileChannel.open(file, StandardOpenOption.READ);
-    try {
-      if (channel.tryLock(0, Long.MAX_VALUE, true) != null) {
-        return channel;
-      }
-    } catch (OverlappingFileLockException heldByThisProcess) {
-      // The same as a lock of another process.
+    if (PlatformFiles.tryLock(file, channel, true)) {
+      return channel;
     }
     channel.close();
     throw refusal(directory, "its node is running. Stop the node first");

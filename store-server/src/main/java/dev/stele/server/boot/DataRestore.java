@@ -10,14 +10,13 @@ import dev.stele.server.port.StoreFault;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.server.storage.rocks.NativeLibrary;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -92,6 +91,7 @@ public final class DataRestore {
   private Restored run(SnapshotRestore backup) throws IOException {
     requireOthers();
     Path target = config.node().dataDir().toAbsolutePath().normalize();
+    DataDirectory.requireUsable("node.data-dir", target);
     boolean created = Files.notExists(target);
     if (!created) {
       requireFree(target);
@@ -106,7 +106,7 @@ public final class DataRestore {
         publish(staging, target);
         return restored;
       } catch (IOException | RuntimeException e) {
-        abandon(target, created, e);
+        abandon(target, created, lock, e);
         throw e;
       }
     } catch (StoreFault e) {
@@ -258,9 +258,7 @@ public final class DataRestore {
       files.addAll(inside(stagingOf(part, target)));
     }
     for (Path file : files) {
-      try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
-        channel.force(true);
-      }
+      PlatformFiles.sync(file);
     }
     handOver(files, staging, target);
     steps.accept(Step.SYNCED);
@@ -269,10 +267,7 @@ public final class DataRestore {
     }
     DurableFiles.REAL.sync(target);
     steps.accept(Step.MOVED);
-    Files.move(
-        staging.resolve(DataMarker.FILE),
-        target.resolve(DataMarker.FILE),
-        StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.REAL.rename(staging.resolve(DataMarker.FILE), target.resolve(DataMarker.FILE));
     DurableFiles.REAL.sync(target);
     steps.accept(Step.NAMED);
     DurableFiles.REAL.delete(staging);
@@ -296,7 +291,9 @@ public final class DataRestore {
    * node.
    */
   private static void handOver(Set<Path> staged, Path staging, Path target) throws IOException {
-    if (hasOwnerOfParent(staging) || !Files.getAttribute(staging, "unix:uid").equals(0)) {
+    if (PlatformFiles.isWindows(staging)
+        || hasOwnerOfParent(staging)
+        || !Files.getAttribute(staging, "unix:uid").equals(0)) {
       return;
     }
     Map<String, Object> owner = Files.readAttributes(target, "unix:uid,gid");
@@ -310,11 +307,12 @@ public final class DataRestore {
   }
 
   /** Undoes a failed restore. The next one removes whatever cannot be removed now. */
-  private static void abandon(Path target, boolean created, Exception why) {
+  private static void abandon(Path target, boolean created, FileChannel lock, Exception why) {
     try {
       clear(target);
       Files.deleteIfExists(target.resolve(DataDirectory.LOCK_FILE));
       if (created) {
+        PlatformFiles.unlockToMove(target, lock);
         Files.delete(target);
       }
     } catch (IOException e) {

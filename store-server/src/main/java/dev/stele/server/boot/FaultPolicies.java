@@ -107,7 +107,7 @@ final class FaultPolicies {
     private static final long FULL_BELOW_BYTES = 8 << 20;
 
     private static final List<String> FULL_BY_THEIR_WORDS =
-        List.of("No space left on device", "Disk quota exceeded");
+        List.of("No space left on device", "Disk quota exceeded", "not enough space on the disk");
 
     /** The text of both EMFILE and ENFILE. */
     private static final String NO_DESCRIPTORS = "Too many open files";

@@ -116,7 +116,7 @@ final class NodeStarter {
   /** Rejects an unsupported JVM or unusable credentials, before the data directory is touched. */
   static void check(StoreConfig config) {
     try {
-      NettySetup.configure();
+      NettySetup.configure(config.node().dataDir());
       RatisInternals.get();
       checkHeap(config);
       CredentialRefresh.open(config);

@@ -32,6 +32,7 @@ final class Preloader implements AutoCloseable {
     if (!IS_FIRST.getAndSet(false)) {
       return new Preloader(CompletableFuture.completedFuture(null));
     }
+    NettySetup.configure(config.node().dataDir());
     Executor threads = task -> WorkerThread.named("stele-preload").newThread(task).start();
     List<Runnable> tasks =
         new ArrayList<>(

@@ -3,9 +3,9 @@ package dev.stele.server.boot;
 
 import dev.stele.server.common.Marker;
 import dev.stele.server.lifecycle.Belonging;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -41,10 +41,9 @@ public final class RejoinTarget {
 
   /** Whether a process holds the directory's lock. */
   public static boolean isInUse(Path directory) throws IOException {
-    try (FileChannel lock = FileChannel.open(directory.resolve(DataDirectory.LOCK_FILE))) {
-      return lock.tryLock(0, Long.MAX_VALUE, true) == null;
-    } catch (OverlappingFileLockException heldByThisProcess) {
-      return true;
+    Path file = directory.resolve(DataDirectory.LOCK_FILE);
+    try (FileChannel lock = FileChannel.open(file)) {
+      return !PlatformFiles.tryLock(file, lock, true);
     } catch (NoSuchFileException neverLocked) {
       return false;
     }

@@ -10,10 +10,10 @@ import dev.stele.server.consensus.entry.UnsupportedLevelException;
 import dev.stele.server.consensus.ratis.DamagedLogException;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.StoreDamage;
+import dev.stele.tls.internal.FileNames;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,8 @@ import java.util.stream.Collectors;
  * wrong, where, and what to do.
  */
 final class StartFailure {
-  private static final List<String> DENIED = List.of("Permission denied", "Read-only file system");
+  private static final List<String> DENIED =
+      List.of("Permission denied", "Read-only file system", "Access is denied");
 
   /** The files alone cannot tell such a copy from damage. */
   private static final String LIVE_COPY =
@@ -129,10 +130,6 @@ final class StartFailure {
 
   /** Free space on the disk that the directory is on, or would be created on. */
   private static FreeSpace room(Path dataDir) {
-    Path there = dataDir.toAbsolutePath();
-    while (Files.notExists(there) && there.getParent() != null) {
-      there = there.getParent();
-    }
-    return FreeSpace.of(List.of(there));
+    return FreeSpace.of(List.of(FileNames.existingPart(dataDir)));
   }
 }

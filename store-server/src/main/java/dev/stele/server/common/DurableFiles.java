@@ -2,14 +2,10 @@
 package dev.stele.server.common;
 
 import dev.stele.tls.internal.PlatformFiles;
-import java.io.FileOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -50,31 +46,17 @@ public interface DurableFiles {
    * entry is durable after {@link #sync}.
    */
   default void write(Path file, byte[] bytes) throws IOException {
-    // Not a FileChannel: an interrupt would close it.
-    try (FileOutputStream out = new FileOutputStream(file.toFile())) {
-      out.write(bytes);
-      out.getFD().sync();
-    }
+    PlatformFiles.write(file, bytes);
   }
 
   /** Atomically renames {@code from} to {@code to}, replacing any existing file. */
   default void rename(Path from, Path to) throws IOException {
-    Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+    PlatformFiles.renameBeforeSync(from, to);
   }
 
   /** Deletes a file, or a directory recursively, if it exists. */
   default void delete(Path path) throws IOException {
-    List<Path> inside;
-    try (Stream<Path> found = Files.walk(path)) {
-      inside = found.sorted(Comparator.reverseOrder()).toList();
-    } catch (NoSuchFileException absent) {
-      return;
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
-    }
-    for (Path each : inside) {
-      Files.deleteIfExists(each);
-    }
+    PlatformFiles.deleteTree(path);
   }
 
   /** Empties a directory that may be a link or a mount point. */

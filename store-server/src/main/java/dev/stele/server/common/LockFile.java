@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.common;
 
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Function;
@@ -33,36 +32,23 @@ public final class LockFile {
       throws IOException {
     String pid = String.valueOf(ProcessHandle.current().pid());
     LOCKED.values().removeIf(channel -> !channel.isOpen());
-    if (Files.exists(file) && LOCKED.containsKey(identity(file))) {
+    if (Files.exists(file) && LOCKED.containsKey(PlatformFiles.identity(file))) {
       throw inUse.apply(pid);
     }
     FileChannel channel =
         FileChannel.open(
             file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
     try {
-      if (!tryLock(channel)) {
+      if (!PlatformFiles.tryLock(file, channel, false)) {
         throw inUse.apply(holder(channel));
       }
       channel.truncate(0);
       channel.write(ByteBuffer.wrap((pid + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
-      LOCKED.put(identity(file), channel);
+      LOCKED.put(PlatformFiles.identity(file), channel);
       return channel;
     } catch (IOException | RuntimeException e) {
       channel.close();
       throw e;
-    }
-  }
-
-  private static Object identity(Path file) throws IOException {
-    Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
-    return key != null ? key : file.toRealPath();
-  }
-
-  private static boolean tryLock(FileChannel channel) throws IOException {
-    try {
-      return channel.tryLock() != null;
-    } catch (OverlappingFileLockException heldByAnotherClassLoader) {
-      return false;
     }
   }
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.net;
 
+import dev.stele.snapshot.internal.NativeLoader;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
+import java.nio.file.Path;
 
 /** Netty's one-time initialization. */
 public final class NettySetup {
@@ -10,9 +12,15 @@ public final class NettySetup {
 
   private NettySetup() {}
 
-  /** Keeps Netty from setting up the flight recorder for its buffers. Call it before any use. */
-  public static void configure() {
+  /**
+   * Keeps Netty from setting up the flight recorder for its buffers, and tells it where to unpack
+   * its native library. Call it before any use.
+   */
+  public static void configure(Path dataDirectory) {
+    NativeLoader.offer(dataDirectory);
     System.getProperties().putIfAbsent(FLIGHT_RECORDER, "false");
+    NativeLoader.directNetty("io.grpc.netty.shaded.io.netty.native.workdir");
+    NativeLoader.directNetty("org.apache.ratis.thirdparty.io.netty.native.workdir");
   }
 
   /** Loads the native library and the allocator. */

@@ -9,6 +9,7 @@ import dev.stele.server.port.Receiver;
 import dev.stele.server.port.Receiver.Missing;
 import dev.stele.server.storage.CheckpointWriter.CopiedState;
 import dev.stele.server.storage.codec.MetaCodec;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -387,7 +388,7 @@ final class CheckpointReceiver implements Receiver {
         Path path = folder.resolve(file.name());
         if (fileHash.sha256(path).equals(file.sha256())) {
           // An attempt before a restart may have ended before the sync.
-          sync(path);
+          PlatformFiles.sync(path);
         } else {
           disk.delete(path);
           Files.createFile(path);
@@ -400,12 +401,6 @@ final class CheckpointReceiver implements Receiver {
       at = 0;
       skipWhole();
       return damaged;
-    }
-
-    private static void sync(Path path) throws IOException {
-      try (FileChannel file = FileChannel.open(path, StandardOpenOption.WRITE)) {
-        file.force(true);
-      }
     }
 
     @Override

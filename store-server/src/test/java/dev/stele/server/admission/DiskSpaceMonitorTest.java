@@ -75,7 +75,7 @@ final class DiskSpaceMonitorTest {
     assertThat(lowAt(100)).isFalse();
     assertThat(lowAt(99)).isTrue();
     assertThat(alarms.raised().get(Alarm.DISK_LOW))
-        .contains("/data/store has 99 MiB free", "reserve is 100 MiB", "until 125 MiB is free");
+        .contains(DATA + " has 99 MiB free", "reserve is 100 MiB", "until 125 MiB is free");
     assertThat(lowAt(100)).isTrue();
     assertThat(lowAt(124)).isTrue();
     assertThat(lowAt(125)).isFalse();

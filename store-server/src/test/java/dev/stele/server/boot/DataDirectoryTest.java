@@ -17,6 +17,7 @@ import java.util.UUID;
 import org.assertj.core.api.AbstractThrowableAssert;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +34,15 @@ final class DataDirectoryTest {
   }
 
   @Test
+  void pathThatRocksDbCannotUseIsRefusedBeforeItIsCreated() {
+    Path tooLong = temporary.resolve(("d".repeat(99) + "/").repeat(40));
+    assertThatThrownBy(() -> DataDirectory.acquire(tooLong))
+        .isInstanceOf(DataDirectoryException.class)
+        .hasMessageContainingAll("node.data-dir", "the limit is");
+    assertThat(temporary).isEmptyDirectory();
+  }
+
+  @Test
   void newDirectoryIsCreatedAndReopened() {
     try (DataDirectory first = open()) {
       assertThat(first.raft()).isDirectory();
@@ -45,6 +55,7 @@ final class DataDirectoryTest {
 
   /** As after sudo with a strict umask. A test that runs as root can read any file. */
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs POSIX permissions")
   void aRequestToRejoinCountsAlthoughTheNodeCannotReadIt() throws IOException {
     open().close();
     RejoinRequest request = new RejoinRequest(data);
@@ -65,7 +76,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "needs /proc")
   void refusedStartInTheSameProcessKeepsTheLock(@TempDir Path elsewhere) throws IOException {
     Path link = Files.createSymbolicLink(elsewhere.resolve("link"), data);
     try (DataDirectory unused = open()) {
@@ -315,6 +326,7 @@ final class DataDirectoryTest {
   /** As by a mount, an unmount, or a changed link, of the directory or of one of its parts. */
   @ParameterizedTest
   @ValueSource(strings = {"", "raft", "store"})
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs symbolic links")
   void anExchangedDirectoryIsNoticed(String part) throws IOException {
     Path other = temporary.resolve("other");
     run(other, "n0");
@@ -345,6 +357,7 @@ final class DataDirectoryTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs symbolic links")
   void linkedSubdirectoryIsJudgedByItsTarget(@TempDir Path disk) throws IOException {
     run(data, "n0");
     Path target = Files.move(data.resolve("raft"), disk.resolve("raft"));

@@ -26,7 +26,8 @@ final class DiskFaultTest {
     Throwable words = new IllegalStateException(new IOException("No space left on device"));
     assertThat(bindOrExplain(words, 900 * MIB).orElseThrow())
         .startsWith(
-            "the disk is full: the log failed (No space left on device; /data/raft: 900 MiB free)")
+            "the disk is full: the log failed (No space left on device; %s: 900 MiB free)"
+                .formatted(DATA.resolve("raft")))
         .contains("restart this node");
     assertThat(bindOrExplain(new IOException("in another language"), 7 * MIB).orElseThrow())
         .startsWith("the disk is full");

@@ -60,6 +60,18 @@ final class EmbeddedNodeTest {
     return group != null && (group.getName().equals("stele-" + ID) || isInNode(group.getParent()));
   }
 
+  /** Ratis would split this path at the comma, and expand the variable. */
+  @Test
+  void restartsInADirectoryWithSpecialCharacters() throws Exception {
+    Path odd = data.resolve("a, b ${user.name} %s #1");
+    for (int start = 0; start < 2; start++) {
+      try (StoreServer node = StoreServer.start(config().dataDir(odd).build())) {
+        assertThat(node.awaitReady(SOON)).isTrue();
+      }
+    }
+    assertThat(data.toFile().list()).containsExactly(odd.getFileName().toString());
+  }
+
   @Test
   void keepsToItsShareReportsToTheApplicationAndLeavesNothing() throws Exception {
     MeterRegistry registry = new SimpleMeterRegistry();

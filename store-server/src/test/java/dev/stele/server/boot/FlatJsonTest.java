@@ -16,7 +16,9 @@ final class FlatJsonTest {
   void writesWhatEarlierReleasesWrote() throws IOException {
     String text = FlatJson.format(FIELDS);
 
-    assertThat(text).isEqualTo(new ObjectMapper().valueToTree(FIELDS).toPrettyString() + "\n");
+    assertThat(text)
+        .isEqualTo(
+            new ObjectMapper().valueToTree(FIELDS).toPrettyString().replace("\r", "") + "\n");
     assertThat(FlatJson.parse(text)).isEqualTo(FIELDS);
   }
 

@@ -40,7 +40,7 @@ final class ScratchFileTest {
   }
 
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "needs /proc")
   void diskGetsNoPlaintext(@TempDir Path directory) throws IOException {
     try (FileChannel file = ScratchFile.open(directory, "test-");
         Stream<Path> open = Files.list(Path.of("/proc/self/fd"))) {

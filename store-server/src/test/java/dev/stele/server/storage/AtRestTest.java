@@ -29,6 +29,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Which damage is found in the files and rows of a store. */
@@ -93,6 +94,10 @@ final class AtRestTest {
   }
 
   @Test
+  @DisabledIfEnvironmentVariable(
+      named = "WINECONFIGDIR",
+      matches = ".+",
+      disabledReason = "Wine deletes a file only when none of its links is open")
   void missingFileIsDetected() throws Exception {
     try (RocksStateStore store = open()) {
       filled(store);

@@ -24,6 +24,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A store receives a copy of another node's state and switches to it. */
@@ -175,6 +177,9 @@ final class CheckpointIntakeTest {
   }
 
   @Test
+  @DisabledOnOs(
+      value = OS.WINDOWS,
+      disabledReason = "Windows moves no directory that has open files")
   void aDownloadKeepsTheDatabaseOfAVolumeThatIsMountedLate() throws Exception {
     Path volume = directory.resolve("volume");
     try (RocksStateStore earlier = Copying.open(volume)) {

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Copies of a store that is still in use. */
@@ -175,6 +176,10 @@ final class CheckpointsTest {
   }
 
   @Test
+  @DisabledIfEnvironmentVariable(
+      named = "WINECONFIGDIR",
+      matches = ".+",
+      disabledReason = "Wine deletes a file only when none of its links is open")
   void crashLeftoversAreRemovedAtNextStart() throws IOException {
     Copying.follow(store, 50);
     Checkpoint left = checkpoints.take();
@@ -231,6 +236,10 @@ final class CheckpointsTest {
   }
 
   @Test
+  @DisabledIfEnvironmentVariable(
+      named = "WINECONFIGDIR",
+      matches = ".+",
+      disabledReason = "Wine deletes a file only when none of its links is open")
   void noCheckpointBeforeClusterIsFormed() throws IOException {
     assertThatThrownBy(checkpoints::take).isInstanceOf(IOException.class);
     new Writer(store).apply(put("desired/web", "1"));

@@ -84,7 +84,10 @@ final class Copying {
   static void copyFolder(Path from, Path to) throws IOException {
     try (Stream<Path> found = Files.walk(from)) {
       for (Path path : found.toList()) {
-        Files.copy(path, to.resolve(from.relativize(path)));
+        // On Windows, an open database lets nobody read this file, which it creates if necessary.
+        if (!path.endsWith("LOCK")) {
+          Files.copy(path, to.resolve(from.relativize(path)));
+        }
       }
     }
   }

@@ -10,6 +10,8 @@ import dev.stele.client.Fact;
 import dev.stele.client.internal.replica.Informers;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.snapshot.FileAccess;
+import dev.stele.tls.internal.FileNames;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -20,7 +22,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.security.MessageDigest;
@@ -48,6 +49,11 @@ public final class DirectoryTarget implements ReplicaOutput {
 
   private final Path folder;
   private final StatusFile status;
+  private final boolean ignoresCase;
+
+  /** The files of the shown facts, by {@link #name}. Empty unless the directory ignores case. */
+  private final Set<String> taken = new HashSet<>();
+
   private @Nullable ReplicaView shown;
   private @Nullable IOException failure;
 
@@ -57,8 +63,9 @@ public final class DirectoryTarget implements ReplicaOutput {
     void make() throws IOException;
   }
 
-  private DirectoryTarget(Path folder, StatusFile status) {
+  private DirectoryTarget(Path folder, StatusFile status) throws IOException {
     this.folder = folder;
+    this.ignoresCase = FileNames.ignoresCase(status.file());
     this.status = status;
   }
 
@@ -129,13 +136,28 @@ public final class DirectoryTarget implements ReplicaOutput {
   }
 
   private void showFirst(ReplicaView view) throws IOException {
-    Set<Path> files = new HashSet<>();
+    Set<String> files = new HashSet<>();
     for (Fact<byte[]> fact : view) {
       Path file = file(fact);
-      files.add(file);
-      attempt(() -> put(file, fact));
+      boolean isFree = files.add(name(file));
+      attempt(
+          () -> {
+            if (!isFree) {
+              throw new IOException(
+                  "%s ignores case, so %s would overwrite the file of another key"
+                      .formatted(folder, fact.key().text()));
+            }
+            put(file, fact);
+          });
     }
+    taken.clear();
+    taken.addAll(ignoresCase ? files : Set.of());
     Files.walkFileTree(folder, new Cleaner(files));
+  }
+
+  /** Equal for the paths of one file. */
+  private String name(Path file) {
+    return ignoresCase ? file.toString().toLowerCase(Locale.ROOT) : file.toString();
   }
 
   /** Both are in key order. Copying all bodies would make each small change expensive. */
@@ -148,7 +170,11 @@ public final class DirectoryTarget implements ReplicaOutput {
       int order = compare(old, fresh);
       if (order < 0 && old != null) {
         Path gone = file(old);
+        taken.remove(name(gone));
         attempt(() -> delete(gone));
+      } else if (order > 0 && fresh != null && ignoresCase && !taken.add(name(file(fresh)))) {
+        showFirst(now);
+        return;
       } else if (fresh != null && !fresh.equals(old)) {
         Fact<byte[]> changed = fresh;
         attempt(() -> put(file(changed), changed));
@@ -187,7 +213,7 @@ public final class DirectoryTarget implements ReplicaOutput {
         }
         out.write(text);
       }
-      Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+      PlatformFiles.rename(part, file);
     }
   }
 
@@ -219,7 +245,7 @@ public final class DirectoryTarget implements ReplicaOutput {
 
   /** Also deletes the directories that become empty. */
   private void delete(Path file) throws IOException {
-    Files.deleteIfExists(file);
+    PlatformFiles.delete(file);
     try {
       for (Path parent = file.getParent(); !parent.equals(folder); parent = parent.getParent()) {
         Files.deleteIfExists(parent);
@@ -231,15 +257,15 @@ public final class DirectoryTarget implements ReplicaOutput {
 
   /** Deletes the files of facts that were deleted while no replica maintained the directory. */
   private final class Cleaner extends SimpleFileVisitor<Path> {
-    private final Set<Path> wanted;
+    private final Set<String> wanted;
 
-    Cleaner(Set<Path> wanted) {
+    Cleaner(Set<String> wanted) {
       this.wanted = Collections.unmodifiableSet(wanted);
     }
 
     @Override
     public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-      if (!wanted.contains(file) && !file.getParent().equals(folder)) {
+      if (!wanted.contains(name(file)) && !file.getParent().equals(folder)) {
         delete(file);
       }
       return FileVisitResult.CONTINUE;
@@ -252,7 +278,8 @@ public final class DirectoryTarget implements ReplicaOutput {
    *
    * <p>Letters, digits, {@code -}, {@code _} and non-leading dots are unchanged. Every other UTF-8
    * byte of a segment becomes {@code %} and two hexadecimal digits. A segment that becomes longer
-   * than {@link #MAX_PART} is truncated, and gets {@code %~} and a digest appended.
+   * than {@link #MAX_PART} is truncated, and gets {@code %~} and a digest appended. On Windows, the
+   * first letter of a device's name and a directory's trailing dot are escaped too.
    */
   public static final class FactFiles {
     static final String SUFFIX = ".json";
@@ -262,6 +289,7 @@ public final class DirectoryTarget implements ReplicaOutput {
      */
     static final int MAX_PART = 200;
 
+    private static final boolean WINDOWS = PlatformFiles.isWindows(Path.of(""));
     private static final int KEPT = 160;
     private static final int DIGEST_BYTES = 16;
     private static final String PLAIN = "-_.";
@@ -286,6 +314,9 @@ public final class DirectoryTarget implements ReplicaOutput {
     /** A directory name never ends with the suffix of a file. */
     private static String folder(String part) {
       String name = escaped(part);
+      if (WINDOWS && name.endsWith(".")) {
+        return name.substring(0, name.length() - 1) + "%2E";
+      }
       return name.endsWith(SUFFIX)
           ? name.substring(0, name.length() - SUFFIX.length()) + "%2E" + SUFFIX.substring(1)
           : name;
@@ -303,7 +334,8 @@ public final class DirectoryTarget implements ReplicaOutput {
                 || (character >= 'A' && character <= 'Z')
                 || (character >= '0' && character <= '9');
         boolean plain = PLAIN.indexOf(character) >= 0 && !(character == '.' && name.isEmpty());
-        if (letter || plain) {
+        boolean isReserved = WINDOWS && name.isEmpty() && FileNames.isWindowsDevice(part);
+        if ((letter || plain) && !isReserved) {
           name.append(character);
         } else {
           name.append(String.format(Locale.ROOT, "%%%02X", (int) character));

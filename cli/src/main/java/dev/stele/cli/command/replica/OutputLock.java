@@ -2,16 +2,14 @@
 package dev.stele.cli.command.replica;
 
 import dev.stele.cli.CliException;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Prevents a second replica from using the files of a running one. Not thread-safe. */
@@ -52,7 +50,7 @@ final class OutputLock implements AutoCloseable {
               file, StandardOpenOption.CREATE, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
       channel = opened;
       Object identity = identity();
-      if (!tryLock(opened)) {
+      if (!PlatformFiles.tryLock(file, opened, false)) {
         release();
         throw CliException.badInput(
             option,
@@ -64,22 +62,13 @@ final class OutputLock implements AutoCloseable {
     }
   }
 
-  private static boolean tryLock(FileChannel opened) throws IOException {
-    try {
-      return opened.tryLock() != null;
-    } catch (OverlappingFileLockException heldByThisProcess) {
-      return false;
-    }
-  }
-
   private boolean isHeld() throws IOException {
     return locked != null && locked.equals(identity());
   }
 
   private @Nullable Object identity() throws IOException {
     try {
-      return Objects.requireNonNullElse(
-          Files.readAttributes(file, BasicFileAttributes.class).fileKey(), file);
+      return PlatformFiles.identity(file);
     } catch (NoSuchFileException deleted) {
       return null;
     }

@@ -14,6 +14,7 @@ import dev.stele.client.replica.ReplicaView;
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.SnapshotCatalogue;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -68,7 +69,7 @@ interface ReplicaOutput {
     private List<Object> stamp() throws IOException {
       try {
         BasicFileAttributes now = Files.readAttributes(file, BasicFileAttributes.class);
-        return List.of(String.valueOf(now.fileKey()), now.size(), now.lastModifiedTime());
+        return List.of(PlatformFiles.identity(file), now.size(), now.lastModifiedTime());
       } catch (NoSuchFileException deleted) {
         return List.of("deleted");
       }

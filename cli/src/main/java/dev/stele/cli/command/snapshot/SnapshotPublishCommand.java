@@ -30,6 +30,7 @@ import dev.stele.snapshot.place.Retention;
 import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPublisher;
 import dev.stele.snapshot.place.SnapshotSource;
+import dev.stele.tls.internal.PrivateFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -37,7 +38,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -430,9 +430,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
     /** Creates the directory again if a cleaner of /tmp has removed it between two snapshots. */
     static void repair(Path folder) throws IOException {
       if (Files.notExists(folder, LinkOption.NOFOLLOW_LINKS)) {
-        Files.createDirectory(
-            folder,
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        PrivateFiles.createDirectory(folder);
       }
     }
 

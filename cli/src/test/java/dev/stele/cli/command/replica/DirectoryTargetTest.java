@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A folder whose files are those of the facts, whatever came between. */
@@ -108,6 +110,35 @@ final class DirectoryTargetTest {
   }
 
   @Test
+  void keysThatDifferOnlyInCaseNeverShareAFile() throws IOException {
+    DirectoryTarget.open(directory);
+    Path upper = directory.resolve("STATUS.JSON");
+    if (Files.notExists(upper)) {
+      // This makes the directory appear to ignore case.
+      Files.createLink(upper, directory.resolve("status.json"));
+    }
+    DirectoryTarget target = DirectoryTarget.open(directory);
+    target.show(Facts.of(1, "settings/Web"));
+    assertThatThrownBy(() -> target.show(Facts.of(2, "settings/Web", "settings/web", "settings/z")))
+        .hasMessageContainingAll("ignores case", "settings/web");
+    assertThat(directory.resolve("settings/Web.json")).content().contains("settings/Web");
+    assertThat(directory.resolve("settings/z.json")).exists();
+    target.show(Facts.of(3, "settings/web"));
+    target.show(Facts.of(4, "settings/WEB"));
+    assertThat(directory.resolve("settings/WEB.json")).content().contains("settings/WEB");
+  }
+
+  @Test
+  void namesThatWindowsReservesGetFilesOfTheirOwn() throws IOException {
+    String[] keys = {"settings/a./x", "settings/a/x", "settings/aux/con.d", "settings/nul"};
+    DirectoryTarget.open(directory).show(Facts.of(1, keys));
+    for (String key : keys) {
+      assertThat(directory.resolve(DirectoryTarget.FactFiles.path(key))).content().contains(key);
+    }
+  }
+
+  @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs symbolic links")
   void aFileThatCannotBeWrittenBlocksNoOther() throws IOException {
     Path elsewhere = Files.createDirectory(directory.resolve("elsewhere"));
     Path folder = directory.resolve("folder");

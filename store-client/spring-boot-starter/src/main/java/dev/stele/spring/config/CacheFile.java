@@ -5,12 +5,12 @@ import dev.stele.client.FactKey;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.Kinds;
 import dev.stele.spring.config.ImportedDocument.Origin;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Base64;
 import java.util.Collection;
@@ -64,7 +64,7 @@ final class CacheFile {
       try (OutputStream out = Files.newOutputStream(next, StandardOpenOption.SYNC)) {
         entries.store(out, "Configuration imported from Stele");
       }
-      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+      PlatformFiles.rename(next, file);
     } finally {
       Files.deleteIfExists(next);
     }

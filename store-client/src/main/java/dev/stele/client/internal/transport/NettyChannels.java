@@ -4,6 +4,7 @@ package dev.stele.client.internal.transport;
 import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
+import dev.stele.snapshot.internal.NativeLoader;
 import dev.stele.tls.HostResolver;
 import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
@@ -230,6 +231,11 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
    */
   static final class EventLoops implements AutoCloseable {
     private static final long CLOSE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    static {
+      // In the shaded jar, this name is relocated together with Netty.
+      NativeLoader.directNetty("io.grpc.netty.shaded.io.netty.native.workdir");
+    }
 
     private final EventLoopGroup group;
     private final Class<? extends Channel> channelType;

@@ -52,6 +52,10 @@ final class ConfigFile {
 
   /** Adds what the file sets to {@code assigned}, and what is wrong with it to {@code problems}. */
   static void read(Path file, Map<String, Assigned> assigned, List<ConfigProblem> problems) {
+    if (file.equals(NOTHING)) {
+      // Also on Windows, which has no such file.
+      return;
+    }
     ConfigFile reader = new ConfigFile(file.toString(), assigned, problems);
     String text;
     try {
@@ -68,7 +72,7 @@ final class ConfigFile {
       reader.problem("--config", "\"" + file + "\" " + e.getMessage());
       return;
     }
-    if (text.isBlank() && !file.equals(NOTHING)) {
+    if (text.isBlank()) {
       // A node whose file lost its content would start with defaults, as a cluster of its own.
       reader.problem(
           "--config",

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import java.io.File;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.apache.ratis.conf.RaftProperties;
@@ -46,6 +48,15 @@ final class FirstElectionProperties extends RaftProperties {
       return limited(current.maxRpcTimeout(), ALONE_MAX);
     }
     return super.getTimeDuration(name, fallback, unit);
+  }
+
+  /**
+   * The only list of files is the one storage directory, so a comma or "${" is part of its path.
+   */
+  @Override
+  public List<File> getFiles(String name, List<File> fallback) {
+    String path = getRaw(name);
+    return path == null ? fallback : List.of(new File(path));
   }
 
   private TimeDuration limited(TimeDuration usual, TimeDuration ifAlone) {

@@ -3,12 +3,15 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.port.LogPosition;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Properties;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
 
 /**
  * The file in which Ratis stores this node's term and vote, and a hard link to it.
@@ -47,6 +50,19 @@ final class VoteFile {
       throw new IOException(NAME + " is empty");
     }
     DurableFiles.REAL.rename(next, kept);
+  }
+
+  /**
+   * Replaces {@link #keep} on Windows. There, Ratis could not replace its file while a link to it
+   * is open, and only the sync of a file makes Ratis's rename durable.
+   */
+  static void keepCopy(Path current, RaftStorageMetadata vote) throws IOException {
+    Properties entries = new Properties();
+    entries.setProperty("term", Long.toString(vote.getTerm()));
+    entries.setProperty("votedFor", vote.getVotedFor().toString());
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    entries.store(bytes, "");
+    DurableFiles.REAL.replace(current.resolve(KEPT), bytes.toByteArray());
   }
 
   /**

@@ -5,6 +5,7 @@ import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.ratis.transport.TransportSettings.VoteGuard;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.StoreFault;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -56,9 +57,12 @@ final class VoteSync {
   void opened(RaftStorage storage, Path raftDirectory) {
     Path current = storage.getStorageDir().getCurrentDir().toPath();
     Path group = storage.getStorageDir().getRoot().toPath();
+    Written written = storage.getMetadataFile()::getMetadata;
     opened(
-        storage.getMetadataFile()::getMetadata,
-        () -> VoteFile.keep(current),
+        written,
+        PlatformFiles.isWindows(current)
+            ? () -> VoteFile.keepCopy(current, written.last())
+            : () -> VoteFile.keep(current),
         List.of(current, group, raftDirectory));
   }
 

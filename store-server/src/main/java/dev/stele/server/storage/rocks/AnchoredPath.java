@@ -2,11 +2,11 @@
 package dev.stele.server.storage.rocks;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 
 /**
  * A path to a directory that stops working if another directory takes its place. RocksDB creates
@@ -23,7 +23,11 @@ final class AnchoredPath {
   private AnchoredPath() {}
 
   static Path of(Path directory) throws IOException {
-    Object key = Files.readAttributes(directory, BasicFileAttributes.class).fileKey();
+    if (PlatformFiles.isWindows(directory)) {
+      // Windows resolves ".." without the disk, and moves no directory that has open files.
+      return directory;
+    }
+    Object key = PlatformFiles.identity(directory);
     Path anchor = directory.resolve(PREFIX + String.valueOf(key).replaceAll("[^A-Za-z0-9]", ""));
     try (DirectoryStream<Path> earlier = Files.newDirectoryStream(directory, "anchor[.-]*")) {
       for (Path other : earlier) {

@@ -2,6 +2,7 @@
 package dev.stele.server.storage.rocks;
 
 import dev.stele.snapshot.internal.NativeLoader;
+import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -62,12 +63,14 @@ public final class NativeLibrary {
    * it falls back on {@link #load()}. Does nothing if this process has already loaded it.
    */
   public static synchronized void load(Path directory) {
+    NativeLoader.offer(directory);
     // Only the library knows its version.
     if (RocksDB.rocksdbVersion() != null) {
       return;
     }
     try {
-      if (unpack(directory)) {
+      // Windows cannot delete a loaded library, so a test could not delete its data directory.
+      if (!PlatformFiles.isWindows(directory) && unpack(directory)) {
         RocksDB.loadLibrary(List.of(directory.toAbsolutePath().toString()));
         return;
       }
@@ -99,14 +102,30 @@ public final class NativeLibrary {
             if (unpack(directory)) {
               RocksDB.loadLibrary(List.of(directory.toString()));
             } else {
-              NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
-              RocksDB.loadLibrary();
+              loadWithRocksDb(directory);
             }
           });
     } catch (IOException e) {
       // Without the cause, or it would be reported as a failure of the data directory's disk.
       throw new IllegalStateException(e.getMessage());
     }
+  }
+
+  /** RocksDB also finds a library that is installed, or on the class path outside a jar. */
+  private static void loadWithRocksDb(Path directory) throws IOException {
+    String name = Environment.getJniLibraryFileName(NAME_IN_JAR);
+    try {
+      NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
+    } catch (RuntimeException e) {
+      if (RocksDB.class.getResource("/" + name) != null) {
+        throw e;
+      }
+      throw new UnsatisfiedLinkError(
+          ("the class path has no %s. Depend on org.rocksdb:rocksdbjni:%s without a classifier, which"
+                  + " has all supported platforms")
+              .formatted(name, VERSION));
+    }
+    RocksDB.loadLibrary();
   }
 
   /** Unpacks the library if necessary. Returns false if it is not in a jar. */
@@ -126,7 +145,7 @@ public final class NativeLibrary {
         Files.copy(in, unpacked, StandardCopyOption.REPLACE_EXISTING);
       }
       // An atomic move: if the process exits before it, the old file is still there.
-      Files.move(unpacked, file, StandardCopyOption.ATOMIC_MOVE);
+      PlatformFiles.rename(unpacked, file);
     }
     return true;
   }

@@ -14,7 +14,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 final class AmbiguitiesTest {
-  private static final String ABSOLUTE = "node: {data-dir: /var/lib/stele}\n";
+  private static final String ABSOLUTE =
+      "node: {data-dir: '" + Path.of("/var/lib/stele").toAbsolutePath() + "'}\n";
 
   @TempDir private Path directory;
 
@@ -66,7 +67,8 @@ final class AmbiguitiesTest {
     assertThat(load("node: {data-dir: ~/stele}").config().node().dataDir())
         .isEqualTo(Path.of("/home/alice/stele"));
     String yaml = ABSOLUTE + "cluster: {secret-file: ~/secret}";
-    assertThat(load(yaml).config().cluster().secretFile()).isEqualTo("/home/alice/secret");
+    assertThat(load(yaml).config().cluster().secretFile())
+        .isEqualTo(directory.resolve("/home/alice/secret").toString());
 
     Path literal =
         Files.createFile(Files.createDirectory(directory.resolve("~")).resolve("secret"));

@@ -171,7 +171,7 @@ final class KindsFileTest {
         catchThrowableOfType(
             ConfigException.class,
             () -> StoreConfig.of(Map.of("cluster.kinds-file", "/nowhere/kinds.yaml")));
-    assertThat(refused).hasMessageContaining("/nowhere/kinds.yaml cannot be read");
+    assertThat(refused).hasMessageContaining(Path.of("/nowhere/kinds.yaml") + " cannot be read");
   }
 
   /** As a file beside the node's own, which names it without its folder. */

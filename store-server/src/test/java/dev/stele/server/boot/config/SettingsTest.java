@@ -36,7 +36,7 @@ final class SettingsTest {
         row("cluster.rejoin", List.of("off", "empty", "damaged"), List.of("true", "")),
         row("cluster.founding", List.of("majority", "all"), List.of("true", "")),
         row("node.id", List.of("n0"), List.of("", "-n", "N0", "n".repeat(64))),
-        row("cluster.secret-file", List.of("", "a/secrets"), List.of("a\0b")),
+        row("cluster.secret-file", List.of("", inA("secrets")), List.of("a\0b")),
         // ConfigRulesTest checks what enforce needs.
         row("cluster.auth", List.of("", "open", "observe"), List.of("on", "enforced")),
         row("node.leader-priority", List.of("0", "100"), List.of("-1", "101", "")),
@@ -67,10 +67,10 @@ final class SettingsTest {
             List.of("127.0.0.1:0", "127.0.0.1:65536")),
         // ConfigRulesTest checks which files the other modes need.
         row("tls.mode", List.of("off"), List.of("on", "")),
-        row("tls.cert", List.of("", "a/n0.crt"), List.of("a\0b")),
-        row("tls.key", List.of("", "a/n0.key"), List.of("a\0b")),
-        row("tls.ca", List.of("", "a/ca.crt"), List.of("a\0b")),
-        row("tls.client-ca", List.of("", "a/ca.crt"), List.of("a\0b")),
+        row("tls.cert", List.of("", inA("n0.crt")), List.of("a\0b")),
+        row("tls.key", List.of("", inA("n0.key")), List.of("a\0b")),
+        row("tls.ca", List.of("", inA("ca.crt")), List.of("a\0b")),
+        row("tls.client-ca", List.of("", inA("ca.crt")), List.of("a\0b")),
         row("tls.ca-grace-until", List.of("", "2027-03-31"), List.of("2027-02-30", "30d", "true")),
         row("tls.min-version", List.of("1.2", "1.3"), List.of("1.1", "TLS1.2", "")),
         row("tls.max-version", List.of("1.3", "1.2"), List.of("1.4", "")),
@@ -192,6 +192,10 @@ final class SettingsTest {
                 .filter(value -> !value.key().equals("cluster.kinds-file"))
                 .map(value -> Map.entry(value.key(), value.value()))
                 .toList());
+  }
+
+  private static String inA(String name) {
+    return Path.of("a", name).toString();
   }
 
   private static Arguments row(String key, List<String> accepted, List<String> refused) {

@@ -15,6 +15,8 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
 import java.util.stream.IntStream;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.assertj.core.api.AbstractThrowableAssert;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -396,6 +398,15 @@ final class RaftLogCheckerTest {
     replace(votes, "term=2\nvotedFor=n2\n");
     check(-1);
     assertThat(votes).hasContent("term=2\nvotedFor=n2\n");
+  }
+
+  @Test
+  void copyOfTheVoteIsRestoredInTheFormatOfRatis() throws IOException {
+    Path votes = files.current().resolve("raft-meta");
+    VoteFile.keepCopy(files.current(), RaftStorageMetadata.valueOf(7, RaftPeerId.valueOf("n2")));
+    replace(votes, "");
+    check(-1);
+    assertThat(Files.readAllLines(votes)).contains("term=7", "votedFor=n2");
   }
 
   @Test

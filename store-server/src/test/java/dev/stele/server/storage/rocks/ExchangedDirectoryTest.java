@@ -13,6 +13,8 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,6 +22,7 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /** A volume is mounted late, over the directory of a node that already runs. */
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "Windows moves no directory that has open files")
 final class ExchangedDirectoryTest {
   @TempDir private Path root;
 

@@ -6,10 +6,10 @@ import dev.stele.server.consensus.ratis.patch.RatisInternals.EntryLocation;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.File;
-import java.io.FileInputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
@@ -154,7 +154,7 @@ public final class AppendReader {
         underOpenName ? new File(at.file().getParent(), "log_inprogress_" + at.first()) : at.file();
     long last = Math.min(at.last(), log.getFlushIndex());
     List<LogEntryProto> entries = new ArrayList<>();
-    try (InputStream raw = new FileInputStream(file)) {
+    try (InputStream raw = open(file)) {
       raw.skipNBytes(at.offset());
       CheckedInputStream in =
           new CheckedInputStream(new BufferedInputStream(raw, BUFFER_BYTES), new CRC32C());
@@ -177,6 +177,17 @@ public final class AppendReader {
             && TermIndex.valueOf(entries.get(entries.size() - 1))
                 .equals(log.getTermIndex(first + entries.size() - 1));
     return isCurrent ? entries : List.of();
+  }
+
+  /** Not a FileInputStream: on Windows, Ratis could not rename or delete the segment meanwhile. */
+  private static InputStream open(File file) throws FileNotFoundException {
+    try {
+      return Files.newInputStream(file.toPath());
+    } catch (IOException e) {
+      FileNotFoundException unopened = new FileNotFoundException(e.toString());
+      unopened.initCause(e);
+      throw unopened;
+    }
   }
 
   /** A record is a length, the entry, and the checksum of both. Returns null if it is damaged. */
