@@ -48,6 +48,10 @@ final class LifecycleDriver implements Lifecycle {
   private static final Duration READ_MARKERS_EVERY = Duration.ofSeconds(1);
   private static final Duration SURVEY_PAUSE_MAX = Duration.ofSeconds(1);
   private static final Duration ASK_PEERS_EVERY = Duration.ofSeconds(1);
+
+  /** A leader that has the node's address calls it sooner. */
+  private static final Duration FIRST_CLAIM = Duration.ofSeconds(3);
+
   private static final Duration RENOUNCE_EVERY = Duration.ofSeconds(2);
   private static final Duration ASK_CONSENT_EVERY = Duration.ofSeconds(5);
   private static final Duration FIRST_LOG = Duration.ofSeconds(10);
@@ -387,6 +391,9 @@ final class LifecycleDriver implements Lifecycle {
       report(peers.survey(node.last().requests().context()));
     } else if (effect instanceof Effect.AskPeers && isDue(Effect.AskPeers.class, ASK_PEERS_EVERY)) {
       consensus.place().askPeers();
+    } else if (effect instanceof Effect.ClaimPlace
+        && isDue(Effect.ClaimPlace.class, ASK_PEERS_EVERY)) {
+      consensus.claim().send();
     } else if (effect instanceof Effect.Renounce && isDue(Effect.Renounce.class, RENOUNCE_EVERY)) {
       consensus.candidacy().renounce();
     }
@@ -427,12 +434,14 @@ final class LifecycleDriver implements Lifecycle {
               config.node().dataDir(),
               directory.marker().incarnation());
     }
+    postpone(Effect.ClaimPlace.class, FIRST_CLAIM);
     current.saved();
   }
 
   private void openComponents() {
     dueNanos.clear();
     postpone(Effect.AskConsent.class, ASK_CONSENT_EVERY);
+    postpone(Effect.ClaimPlace.class, FIRST_CLAIM);
     postpone(State.class, FIRST_LOG);
     try {
       node.open(new NodeStarter.Host(options, this::fatal, directory, this, current.newAlarms()));

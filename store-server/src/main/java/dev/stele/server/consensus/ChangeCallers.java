@@ -5,6 +5,7 @@ import dev.stele.server.port.Membership.Change;
 import dev.stele.server.port.Membership.Outcome;
 import dev.stele.server.port.Membership.Refused;
 import dev.stele.server.port.Membership.Waiting;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,12 +30,17 @@ final class ChangeCallers {
   /** One call that waits for a change. */
   static final class Waiter {
     final Change change;
+
+    /** Where the node of a repair runs, if the cluster has other addresses for it. */
+    final Optional<NodeAddress> elsewhere;
+
     final long deadlineNanos;
     final CompletableFuture<Outcome> outcome = new CompletableFuture<>();
     long graceNanos;
     Waiting last = new Waiting("the membership change has not started", 0);
 
-    Waiter(Change change, long deadlineNanos, long graceNanos) {
+    Waiter(Change change, Optional<NodeAddress> elsewhere, long deadlineNanos, long graceNanos) {
+      this.elsewhere = elsewhere;
       this.change = change;
       this.deadlineNanos = deadlineNanos;
       this.graceNanos = graceNanos;

@@ -307,6 +307,10 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     return place;
   }
 
+  public PlaceClaim claim() {
+    return membership.claim();
+  }
+
   /** The cluster tolerates longer pauses of this node while {@code condition} holds. */
   public void overloadedWhile(BooleanSupplier condition) {
     overloaded = condition;

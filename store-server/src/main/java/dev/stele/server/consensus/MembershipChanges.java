@@ -106,7 +106,13 @@ final class MembershipChanges {
 
   /** See {@link dev.stele.server.port.Membership#change}. Any thread. */
   CompletableFuture<Outcome> change(Change change, long deadlineNanos) {
-    Waiter waiter = new Waiter(change, deadlineNanos, ticker.nanos() + GRACE.toNanos());
+    return change(change, Optional.empty(), deadlineNanos);
+  }
+
+  /** The same, with {@link Waiter#elsewhere}. */
+  CompletableFuture<Outcome> change(
+      Change change, Optional<NodeAddress> elsewhere, long deadlineNanos) {
+    Waiter waiter = new Waiter(change, elsewhere, deadlineNanos, ticker.nanos() + GRACE.toNanos());
     try {
       thread.execute(() -> begin(waiter));
     } catch (RejectedExecutionException e) {
@@ -223,7 +229,7 @@ final class MembershipChanges {
           ? awaitAddition(waiter, adding, now)
           : later(waiter, "a membership change is in progress", 0);
     }
-    Step step = MembershipPlan.next(waiter.change, now);
+    Step step = next(waiter, now);
     if (step instanceof Finished) {
       joins.finished(waiter.change);
       return Optional.of(new Done());
@@ -249,6 +255,12 @@ final class MembershipChanges {
     return step instanceof Readdress move
         ? move(waiter, now, move.node())
         : configure(waiter, now, (Configure) step);
+  }
+
+  private static Step next(Waiter waiter, Situation now) {
+    return waiter.change instanceof Repair repair && waiter.elsewhere.isPresent()
+        ? MembershipPlan.next(repair, waiter.elsewhere.get(), now)
+        : MembershipPlan.next(waiter.change, now);
   }
 
   private Optional<Outcome> move(Waiter waiter, Situation now, NodeAddress node)
@@ -300,6 +312,13 @@ final class MembershipChanges {
   }
 
   private Optional<Outcome> awaitAddition(Waiter waiter, Join adding, Situation now) {
+    if (waiter.elsewhere.isPresent()
+        && adding.change().equals(waiter.change)
+        && now.alive().contains(waiter.change.id())
+        && !now.raftIds().contains(adding.raftId())) {
+      joins.cancel(waiter.change.id() + " responds at its old address again");
+      return Optional.empty();
+    }
     return adding.node().id().equals(waiter.change.id())
         ? catchingUp(waiter, waiter.change.id(), now)
         : later(waiter, inProgress(adding.change()), 0);

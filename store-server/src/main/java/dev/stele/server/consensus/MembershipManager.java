@@ -35,6 +35,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final MembershipChanges changes;
   private final Repairer repairer;
   private final MoveRecorder moves;
+  private final PlaceClaim claim;
   private final ScheduledExecutorService thread;
   private final AtomicBoolean leaving = new AtomicBoolean();
 
@@ -61,7 +62,12 @@ public final class MembershipManager implements Membership, AutoCloseable {
             settings, identity, lifecycle, raft, view, channels, confirmer, alarms, thread, ticker);
     this.changes = new MembershipChanges(parts);
     this.repairer = new Repairer(parts, changes);
-    this.moves = new MoveRecorder(parts, changes);
+    this.moves = new MoveRecorder(parts, changes, repairer);
+    this.claim = new PlaceClaim(settings, lifecycle, channels, ticker);
+  }
+
+  PlaceClaim claim() {
+    return claim;
   }
 
   /** Called periodically; never blocks. */

@@ -22,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,15 +37,17 @@ final class MoveRecorder implements Moves {
   private final MembershipParts parts;
   private final ClusterConfiguration cluster;
   private final MembershipChanges changes;
+  private final Replacements replacements;
   private final Set<String> checking = ConcurrentHashMap.newKeySet();
 
   /** The last objection to each member, so that it is logged once. Belongs to the thread. */
   private final Map<String, String> objections = new HashMap<>();
 
-  MoveRecorder(MembershipParts parts, MembershipChanges changes) {
+  MoveRecorder(MembershipParts parts, MembershipChanges changes, Repairer repairer) {
     this.parts = parts;
     this.cluster = parts.raft().cluster();
     this.changes = changes;
+    this.replacements = new Replacements(parts, repairer, this);
   }
 
   @Override
@@ -78,9 +81,9 @@ final class MoveRecorder implements Moves {
     // Read first, because a member that the leader already reaches keeps committing.
     long committed = committedBy(cluster.raftId(node.id()));
     CompletableFuture<Void> unused =
-        ask(node)
+        ask(node, this::mayTakePart)
             .thenAcceptBothAsync(
-                ask(old.get()),
+                ask(old.get(), answer -> takesPart(parts.raft(), answer)),
                 (atNew, atOld) -> {
                   if (isWanted(node) && cluster.address(node.id()).equals(old)) {
                     decide(node, edited, objection(node, atNew, atOld, committed));
@@ -88,6 +91,11 @@ final class MoveRecorder implements Moves {
                 },
                 parts.thread())
             .whenComplete((done, closed) -> checking.remove(node.id()));
+  }
+
+  @Override
+  public Optional<String> claimed(NodeAddress node) {
+    return replacements.claimed(node);
   }
 
   private boolean isWanted(NodeAddress node) {
@@ -122,7 +130,8 @@ final class MoveRecorder implements Moves {
     }
   }
 
-  private CompletableFuture<Optional<Instance>> ask(NodeAddress node) {
+  private CompletableFuture<Optional<Instance>> ask(
+      NodeAddress node, Predicate<BelongingResponse> counts) {
     long deadlineNanos = parts.ticker().nanos() + ASK_TIMEOUT.toNanos();
     // A malformed address fails the future too.
     return CompletableFuture.completedFuture(node)
@@ -130,9 +139,13 @@ final class MoveRecorder implements Moves {
             at -> parts.channels().configuration(at, BelongingRequest.newBuilder(), deadlineNanos))
         .handle(
             (answer, failure) ->
-                Optional.ofNullable(answer)
-                    .filter(it -> takesPart(parts.raft(), it))
-                    .map(MoveRecorder::instance));
+                Optional.ofNullable(answer).filter(counts).map(MoveRecorder::instance));
+  }
+
+  /** A process without a log has no cluster id yet. */
+  boolean mayTakePart(BelongingResponse answer) {
+    return takesPart(parts.raft(), answer)
+        || (!answer.getAvoidsRaft() && answer.getLastIndex() < 0);
   }
 
   /** Whether the process that has answered would vote in this node's cluster. */

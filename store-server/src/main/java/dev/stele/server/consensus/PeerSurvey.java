@@ -109,11 +109,14 @@ public final class PeerSurvey implements AutoCloseable {
             .setClusterId(clusterId)
             .setSetAside(requested)
             .build();
+    List<BelongingResponse> answers = askForConsent(nodes, query);
+    if (answers.stream().noneMatch(BelongingResponse::hasObjection)) {
+      // The leader may have moved or joined since this node's configuration.
+      answers = askForConsent(othersKnownTo(answers, nodes), query);
+    }
     String objection =
-        ask(nodes, query, answer -> answer.hasObjection() && answer.getObjection().isEmpty())
-            .stream()
-            .map(Reply::response)
-            .filter(answer -> answer != null && answer.hasObjection())
+        answers.stream()
+            .filter(BelongingResponse::hasObjection)
             .map(BelongingResponse::getObjection)
             .min(Comparator.comparing(String::length))
             .orElse(
@@ -122,6 +125,26 @@ public final class PeerSurvey implements AutoCloseable {
                         + " docs/operations/disaster-recovery.md")
                     .formatted(nodes.stream().map(NodeAddress::id).toList()));
     return Optional.of(objection).filter(text -> !text.isEmpty());
+  }
+
+  private List<BelongingResponse> askForConsent(List<NodeAddress> nodes, RejoinQuery query)
+      throws InterruptedException {
+    if (nodes.isEmpty()) {
+      return List.of();
+    }
+    return ask(nodes, query, answer -> answer.hasObjection() && answer.getObjection().isEmpty())
+        .stream()
+        .flatMap(reply -> Optional.ofNullable(reply.response()).stream())
+        .toList();
+  }
+
+  /** The peers in the newest configuration of {@code answers} that {@code asked} lacks. */
+  private List<NodeAddress> othersKnownTo(
+      List<BelongingResponse> answers, List<NodeAddress> asked) {
+    return PlaceClaim.newest(answers).stream()
+        .flatMap(PlaceClaim::addresses)
+        .filter(node -> !node.id().equals(self) && !node.api().isEmpty() && !asked.contains(node))
+        .toList();
   }
 
   private List<Reply> ask(

@@ -60,7 +60,12 @@ final class Repairer implements Membership.Repairs {
 
   private static final Duration YIELD_EVERY = Duration.ofSeconds(15);
 
-  private record Pause(Repair repair, Duration length, long untilNanos) {}
+  /**
+   * @param elsewhere see {@link ChangeCallers.Waiter#elsewhere}
+   */
+  private record Request(Repair repair, Optional<NodeAddress> elsewhere) {}
+
+  private record Pause(Request request, Duration length, long untilNanos, String why) {}
 
   private record Consent(String node, long untilNanos) {}
 
@@ -73,7 +78,7 @@ final class Repairer implements Membership.Repairs {
   private final Set<String> asked = new HashSet<>();
   private final Map<String, Pause> pauses = new HashMap<>();
   private long nextYieldNanos;
-  private @Nullable Repair running;
+  private @Nullable Request running;
 
   private @Nullable Consent consent;
 
@@ -105,7 +110,8 @@ final class Repairer implements Membership.Repairs {
             ask(node, now);
           } else if (now.isReturning(node.id())) {
             String raftId = setup.raft().cluster().raftId(node.id());
-            request(new Repair(node.id(), RaftIds.incarnation(raftId)));
+            request(
+                new Request(new Repair(node.id(), RaftIds.incarnation(raftId)), Optional.empty()));
           }
         }
       }
@@ -154,12 +160,22 @@ final class Repairer implements Membership.Repairs {
                   }
                   if (failure == null
                       && answer.getAwaitsRepair()
+                      && !claimsOther(node, answer, now)
                       && missingQuorum.isEmpty()
                       && obstacle(answer.getFollowsSetAside()).isEmpty()) {
-                    request(new Repair(node.id(), answer.getIncarnation()));
+                    request(
+                        new Request(
+                            new Repair(node.id(), answer.getIncarnation()), Optional.empty()));
                   }
                 },
                 setup.thread());
+  }
+
+  /** The old address can lead to a node whose settings have another. {@link Replacements} acts. */
+  private static boolean claimsOther(NodeAddress node, BelongingResponse answer, Situation now) {
+    return now.allowsUpdates()
+        && answer.hasAddress()
+        && !MoveRecorder.decode(answer.getAddress()).equals(node);
   }
 
   /**
@@ -194,26 +210,53 @@ final class Repairer implements Membership.Repairs {
         setup.raft().meta().featureLevel(), setup.alarms().isRaised(Alarm.DISPUTED), chosen);
   }
 
-  private void request(Repair repair) {
-    Pause pause = pauses.get(repair.id());
-    boolean paused =
-        pause != null && pause.repair().equals(repair) && ticker.nanos() - pause.untilNanos() < 0;
-    // A node that has lost its data again supersedes its own repair.
-    boolean busy = running != null && (running.equals(repair) || !running.id().equals(repair.id()));
-    if (paused || busy) {
-      return;
+  /**
+   * Repairs a member at other addresses. Returns why not now. For the membership thread.
+   *
+   * @param chosen see {@link RepairRules#obstacle}
+   */
+  Optional<String> requestAt(Repair repair, NodeAddress at, boolean chosen) {
+    Request request = new Request(repair, Optional.of(at));
+    if (running != null
+        && running.repair().id().equals(repair.id())
+        && !running.elsewhere().equals(request.elsewhere())) {
+      // Otherwise two processes with one id would cancel each other's repairs.
+      return Optional.of("the leader is repairing " + repair.id() + " at another address");
     }
-    running = repair;
-    CompletableFuture<Void> unused =
-        changes
-            .change(repair, ticker.nanos() + REQUEST_TIME.toNanos())
-            .thenAcceptAsync(outcome -> ended(repair, outcome), setup.thread());
+    Optional<String> obstacle =
+        obstacle(chosen).or(() -> pause(request).map(it -> "its repair failed: " + it.why()));
+    if (obstacle.isEmpty()) {
+      request(request);
+    }
+    return obstacle;
   }
 
-  private void ended(Repair repair, Outcome outcome) {
-    if (!repair.equals(running)) {
+  private Optional<Pause> pause(Request request) {
+    return Optional.ofNullable(pauses.get(request.repair().id()))
+        .filter(it -> it.request().equals(request) && ticker.nanos() - it.untilNanos() < 0);
+  }
+
+  private void request(Request request) {
+    Repair repair = request.repair();
+    // A node that has lost its data again supersedes its own repair.
+    boolean busy =
+        running != null
+            && (running.repair().equals(repair) || !running.repair().id().equals(repair.id()));
+    if (pause(request).isPresent() || busy) {
       return;
     }
+    running = request;
+    CompletableFuture<Void> unused =
+        changes
+            .change(repair, request.elsewhere(), ticker.nanos() + REQUEST_TIME.toNanos())
+            .thenAcceptAsync(outcome -> ended(request, outcome), setup.thread());
+  }
+
+  private void ended(Request request, Outcome outcome) {
+    if (!request.equals(running)) {
+      return;
+    }
+    Repair repair = request.repair();
     running = null;
     if (outcome instanceof Membership.Done) {
       LOG.atInfo()
@@ -224,10 +267,12 @@ final class Repairer implements Membership.Repairs {
         && refused.reason() != Reason.NOT_LEADER) {
       Pause last = pauses.get(repair.id());
       Duration length =
-          last == null || !last.repair().equals(repair)
+          last == null || !last.request().equals(request)
               ? FIRST_PAUSE
               : Collections.min(List.of(last.length().multipliedBy(2), LONGEST_PAUSE));
-      pauses.put(repair.id(), new Pause(repair, length, ticker.nanos() + length.toNanos()));
+      pauses.put(
+          repair.id(),
+          new Pause(request, length, ticker.nanos() + length.toNanos(), refused.message()));
       LOG.atWarn()
           .addKeyValue("node", setup.identity().memberId())
           .log(

@@ -62,11 +62,22 @@ final class BelongingAnswer {
       lifecycle.report(request.getWasRemoved() ? new Event.InvitedBack() : new Event.Invited());
     }
     if (request.hasMovedTo() && !response.getDeniesCaller()) {
-      NodeAddress node =
-          new NodeAddress(caller, request.getMovedTo().getApi(), request.getMovedTo().getRaft());
+      NodeAddress node = movedTo(request, caller);
       membership.moves().ifPresent(moves -> moves.announced(node, request.getEdited()));
     }
     return CallResult.now(response.build());
+  }
+
+  private static NodeAddress movedTo(BelongingRequest request, String caller) {
+    return new NodeAddress(caller, request.getMovedTo().getApi(), request.getMovedTo().getRaft());
+  }
+
+  private void claimed(NodeAddress node) {
+    if (!response.getDeniesCaller()) {
+      membership.moves().flatMap(moves -> moves.claimed(node)).ifPresent(response::setObjection);
+    } else if (context.leadership().standing().ready()) {
+      response.setObjection("the cluster denies its certificate. See `stele auth allow`");
+    }
   }
 
   private void locate(Moves moves, BelongingRequest request) {
@@ -164,6 +175,9 @@ final class BelongingAnswer {
     }
     if (query.hasSetAside() && context.leadership().standing().ready()) {
       return consent(query, repairs, caller);
+    }
+    if (request.hasMovedTo()) {
+      claimed(movedTo(request, caller));
     }
     if (query.hasRepair()) {
       called(request, query.getClusterId(), Optional.of(query.getRepair()));

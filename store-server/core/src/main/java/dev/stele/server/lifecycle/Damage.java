@@ -66,7 +66,8 @@ public record Damage(Kind kind, String cause) {
       new Damage(
           Kind.OBSOLETE,
           "this data is obsolete: the node has rejoined with another data directory since. Check that the right"
-              + " volume is mounted, or run `stele cluster rejoin` on this directory");
+              + " volume is mounted, or run `stele cluster rejoin` on this directory. If the node"
+              + " now runs at another address, stop this process");
 
   static Damage secondCluster(String caller) {
     return new Damage(

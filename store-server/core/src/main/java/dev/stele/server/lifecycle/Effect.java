@@ -42,6 +42,11 @@ public sealed interface Effect {
   /** Ask the peers for their configurations, and report each as {@link Event.Listed}. */
   record AskPeers() implements Repeated {}
 
+  /**
+   * Tell the peers where this node runs, and report the leader's answer as {@link Event.Called}.
+   */
+  record ClaimPlace() implements Repeated {}
+
   /** Give up leadership, and leave elections to others. */
   record Renounce() implements Repeated {}
 

@@ -202,12 +202,19 @@ public final class MembershipPlan {
       return plan.remove(remove.id());
     }
     if (change instanceof Repair repair) {
-      return plan.repair(repair);
+      return plan.find(repair.id())
+          .map(node -> plan.repair(repair, node))
+          .orElseGet(() -> plan.unknown(repair.id()));
     }
     if (change instanceof Membership.Move move) {
       return plan.move(move.node());
     }
     return plan.transfer((Transfer) change);
+  }
+
+  /** The next step of a repair whose new incarnation runs {@code at} other addresses. */
+  public static Step next(Repair repair, NodeAddress at, Situation now) {
+    return new MembershipPlan(now).repair(repair, at);
   }
 
   private Step add(Add add) {
@@ -289,7 +296,7 @@ public final class MembershipPlan {
    * One change both removes the old incarnation and adds the new one as a learner, so that no
    * configuration lacks the node, and any leader can see what is left to do.
    */
-  private Step repair(Repair repair) {
+  private Step repair(Repair repair, NodeAddress at) {
     String id = repair.id();
     Optional<NodeAddress> node = find(id);
     if (node.isEmpty()) {
@@ -297,6 +304,14 @@ public final class MembershipPlan {
     }
     if (now.raftIds().contains(RaftIds.of(id, repair.incarnation()))) {
       return now.isReturning(id) ? promote(id) : new Finished();
+    }
+    if (!at.equals(node.get())) {
+      if (now.alive().contains(id)) {
+        return refuse(Reason.ALREADY_EXISTS, "id", RepairRules.stillRuns(node.get()));
+      }
+      if (move(at) instanceof Refuse refusal) {
+        return refusal;
+      }
     }
     // A repair that waited instead would block the operator's changes, even after the disk's
     // return.
@@ -306,8 +321,8 @@ public final class MembershipPlan {
     }
     return new Configure(
         without(members.voters(), node.get()),
-        with(without(members.learners(), node.get()), node.get()),
-        node);
+        with(without(members.learners(), node.get()), at),
+        Optional.of(at));
   }
 
   private Step promote(String id) {

@@ -231,10 +231,16 @@ public record NodeLifecycle(LifecycleSettings settings) {
   private Transition observed(State state, Observed sample) {
     Transition seated = state instanceof Quarantined ? to(state) : seated(state, sample);
     State next = seated.next();
-    if (next instanceof State.Closed || next.isNewcomer()) {
-      return seated;
-    }
     List<Effect> effects = new ArrayList<>(seated.effects());
+    // The leader may be calling this node at an address that it has lost with its disk.
+    if (next.awaitsRepair()
+        ? sample.contact() != Contact.FOLLOWS
+        : next instanceof Syncing && sample.contact() == Contact.NONE) {
+      effects.add(new Effect.ClaimPlace());
+    }
+    if (next instanceof State.Closed || next.isNewcomer()) {
+      return new Transition(next, effects);
+    }
     if ((sample.contact() == Contact.LOST || sample.hasMoved()) && next.usesRaft()) {
       effects.add(new Effect.AskPeers());
     }

@@ -3,7 +3,10 @@ package dev.stele.server.lifecycle;
 
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
+import dev.stele.server.lifecycle.MoveRules.Instance;
+import dev.stele.server.port.Membership.Repair;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.RaftIds;
 import java.util.List;
 import java.util.Optional;
 
@@ -65,6 +68,31 @@ public final class RepairRules {
             "too few other voters respond and have data. "
                 + now.adviceWithout(node)
                 + ". Do not restart the leader meanwhile");
+  }
+
+  /**
+   * At the leader: why {@code claimant}, which has no data, cannot have its member's place at its
+   * own addresses.
+   *
+   * @param atOld what responds at the addresses that the leader has for that member
+   */
+  public static Optional<String> objectionElsewhere(
+      Instance claimant, Optional<Instance> atOld, Situation now) {
+    NodeAddress at = claimant.address();
+    // Both addresses may lead to one process, as when a name replaces an IP address.
+    Optional<NodeAddress> rival = atOld.map(Instance::address).filter(it -> !it.equals(at));
+    if (rival.isPresent()) {
+      return Optional.of(stillRuns(rival.get()));
+    }
+    Repair repair = new Repair(at.id(), RaftIds.incarnation(claimant.raftId()));
+    return MembershipPlan.next(repair, at, now) instanceof MembershipPlan.Refuse refuse
+        ? Optional.of(refuse.refusal().message())
+        : Optional.empty();
+  }
+
+  static String stillRuns(NodeAddress member) {
+    return "%s still runs at another address, %s. Stop that process, or give the new one another node.id"
+        .formatted(member.id(), member.api());
   }
 
   /**

@@ -99,7 +99,8 @@ public sealed interface State {
             + " has the cluster's data";
       }
       if (joins) {
-        return "waits for a leader to add or repair it, because cluster.join is true";
+        return "waits for a leader to add or repair it, because cluster.join is true. To replace a"
+            + " member at a new address, it needs a running member in cluster.nodes";
       }
       return isRefused()
           ? "founds no cluster while a peer that may have one refuses it"
@@ -210,7 +211,8 @@ public sealed interface State {
       }
       if (repairObstacle == null) {
         return "it waits for a leader to repair it. That needs a quorum of the other voters: if they"
-            + " are lost, see docs/operations/disaster-recovery.md. A leader of release 0.4.0 or"
+            + " are lost, see docs/operations/disaster-recovery.md. At a new address, it also needs"
+            + " a running member in cluster.nodes. A leader of release 0.4.0 or"
             + " earlier repairs no node: upgrade the cluster, or replace this node under a new id";
       }
       return repairObstacle.isEmpty() ? "the leader is repairing it" : repairObstacle;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.port;
 
+import java.util.Optional;
+
 /** Answers peers that may have changed their addresses. Any thread; no method blocks. */
 public interface Moves {
   /** The addresses in this node's own settings. */
@@ -22,4 +24,13 @@ public interface Moves {
    *     outdated
    */
   void announced(NodeAddress node, boolean edited);
+
+  /**
+   * A process without data runs as a member at these addresses. If the cluster has others, the
+   * leader checks them and repairs the member there.
+   *
+   * @return empty unless this node leads and has other addresses. Otherwise the last obstacle, or
+   *     an empty string if there was none
+   */
+  Optional<String> claimed(NodeAddress node);
 }

@@ -30,8 +30,8 @@ import org.junit.jupiter.params.provider.CsvSource;
  * <p>With up to two accidents, the other steps run in every order. With three, Raft's steps run
  * first, then repairs, then peer queries, and the faults end in any order once no step remains.
  * Five nodes run in random order, with a step for each message. Except with three accidents, a node
- * can also move or be copied. A violation prints a counterexample with the fewest accidents and
- * steps.
+ * can also move, with or without its disk, be copied, or get an empty duplicate. A violation prints
+ * a counterexample with the fewest accidents and steps.
  */
 final class LifecycleExplorationTest {
   private static final Path DOCS = Path.of("../../docs");
@@ -98,7 +98,10 @@ final class LifecycleExplorationTest {
     "SECOND_CLUSTER_SERVES, two clusters keep acknowledging writes",
     "READY_BEFORE_COMMIT, all nodes are ready",
     "ALL_DAMAGE_IS_ALIKE, the only copy of an acknowledged write is discarded",
-    "EXCHANGE_IS_UNNOTICED, a node runs on a directory that was exchanged"
+    "EXCHANGE_IS_UNNOTICED, a node runs on a directory that was exchanged",
+    "CLAIM_IS_IGNORED, a quorum does not heal",
+    "CLAIM_DISPLACES_A_LIVE_MEMBER, a duplicate displaces a running node",
+    "CLAIM_NEEDS_NO_QUORUM_WITH_DATA, the voters with data are no quorum"
   })
   void eachOldBehaviorHasACounterexample(OldBehavior behavior, String rule) {
     Scenario scenario =
@@ -107,6 +110,8 @@ final class LifecycleExplorationTest {
           case SECOND_CLUSTER_SERVES -> THREE.grown();
           // A write must miss one node.
           case ALL_DAMAGE_IS_ALIKE -> THREE.with(Schedule.PRIORITIES).fromTheStart();
+          // A late founder must respond before it has a log.
+          case CLAIM_NEEDS_NO_QUORUM_WITH_DATA -> THREE.fromTheStart();
           default -> THREE;
         };
 

@@ -12,6 +12,7 @@ import dev.stele.server.lifecycle.MembershipPlan.Refuse;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.MembershipPlan.Step;
 import dev.stele.server.lifecycle.MembershipPlan.Wait;
+import dev.stele.server.lifecycle.MoveRules.Instance;
 import dev.stele.server.port.Membership.Add;
 import dev.stele.server.port.Membership.Change;
 import dev.stele.server.port.Membership.Members;
@@ -25,6 +26,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -172,6 +174,39 @@ final class MembershipPlanTest {
     assertRefusedForNow(repair, "Wait for n2 to catch up. Do not restart the leader");
     withData.add("n2");
     assertThat(next(repair)).isInstanceOf(Configure.class);
+  }
+
+  @Test
+  void aRepairElsewhereTakesOnlyTheSilentMembersPlaceAndNoOthersAddress() {
+    Members members = new Members(7, true, nodes(0, 1, 2), List.of(), List.of());
+    Set<String> others = Set.of("n0", "n2");
+    Situation now =
+        new Situation(
+            "n0",
+            members,
+            others,
+            others,
+            behind,
+            gone,
+            Set.of(),
+            Map.of(),
+            FeatureLevels.MEMBER_UPDATES);
+    NodeAddress at = new NodeAddress("n1", "new:1", "new:2");
+    Instance claimant = new Instance("n1~second", at, -1);
+
+    assertThat(MembershipPlan.next(new Repair("n1", "second"), at, now))
+        .isEqualTo(new Configure(nodes(0, 2), List.of(at), Optional.of(at)));
+    assertThat(RepairRules.objectionElsewhere(claimant, Optional.of(claimant), now))
+        .as("both addresses lead to it")
+        .isEmpty();
+    assertThat(
+            RepairRules.objectionElsewhere(
+                claimant, Optional.of(new Instance("n1", node(1), 5)), now))
+        .hasValueSatisfying(why -> assertThat(why).contains("still runs", node(1).api()));
+    Instance squatter =
+        new Instance("n1~second", new NodeAddress("n1", node(2).api(), "new:2"), -1);
+    assertThat(RepairRules.objectionElsewhere(squatter, Optional.empty(), now))
+        .hasValueSatisfying(why -> assertThat(why).contains("is already the address of n2"));
   }
 
   @Test

@@ -330,13 +330,16 @@ public final class ClusterConfiguration implements Nodes {
     return from.allowsUpdates() ? peer : at(peer, node);
   }
 
-  private static RaftPeer.Builder arriving(
-      Known now, Situation from, NodeAddress node, Arrival arrival) {
+  private RaftPeer.Builder arriving(Known now, Situation from, NodeAddress node, Arrival arrival) {
     RaftPeer.Builder peer =
         peer(node, arrival.raftId()).setAdminAddress(INTENTS.getOrDefault(arrival.intent(), ""));
     RaftPeer before = now.peers().get(node.id());
     if (before != null) {
-      return peer.setDataStreamAddress(before.getDataStreamAddress());
+      boolean stays =
+          node.equals(PeerAddresses.logged(before)) && node.equals(addresses.of(before));
+      return stays || !from.allowsUpdates()
+          ? peer.setDataStreamAddress(before.getDataStreamAddress())
+          : PeerAddresses.supersede(peer, now.members().index());
     }
     return from.wasRemoved(node.id()) ? PeerAddresses.supersede(peer, now.members().index()) : peer;
   }

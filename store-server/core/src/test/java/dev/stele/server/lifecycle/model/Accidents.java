@@ -39,6 +39,8 @@ record Accidents(World world) {
       case ROLL_BACK -> rollBack(at);
       case MOVE -> move(at);
       case CLONE -> copy(at);
+      case RESCHEDULE -> reschedule(at);
+      case DUPLICATE -> duplicate(at);
       case RETURN -> comeBack(at);
       case DAMAGE -> damage(at);
       case ADD, REMOVE -> wish(at, kind == Step.Kind.ADD ? Node.Wish.ADD : Node.Wish.REMOVE);
@@ -76,6 +78,30 @@ record Accidents(World world) {
             || MoveRules.beside(node.instance(at, false), false, node.instance(at, true))
                 .isPresent())) {
       world.violate("a copy displaces a running node");
+    }
+  }
+
+  private void reschedule(int at) {
+    Node node = world.nodes[at];
+    // A node that was added lists only itself, so at a new address it could call nobody.
+    if (allowsUpdates()
+        && node.setup().founders() > 1
+        && node.around().shelf() == null
+        && node.around().site() == Node.Site.FIRST) {
+      world.noteLoss(at);
+      world.nodes[at] = node.down(Disk.EMPTY).with(node.around().at(Node.Site.RESCHEDULED));
+    }
+  }
+
+  /** The duplicate must never take part, so it needs no place in the world either. */
+  private void duplicate(int at) {
+    boolean runs = world.nodes[at].isOpen() && world.nodes[at].state().usesRaft();
+    int leader = runs ? new RaftModel(world).leaderOf(at) : Config.NONE;
+    if (leader != Config.NONE
+        && world.nodes[leader].log().config.at(at).incarnation()
+            == world.nodes[at].disk().incarnation()
+        && new LeaderModel(world, leader).acceptsDuplicate(at)) {
+      world.violate("a duplicate displaces a running node");
     }
   }
 
@@ -160,6 +186,10 @@ record Accidents(World world) {
     for (int at = 0; at < size; at++) {
       Node node = world.nodes[at];
       Node.Around around = node.around().with(Node.Wish.NONE).shelved(null);
+      if (around.site() == Node.Site.RESCHEDULED) {
+        // A restore takes the current addresses.
+        around = around.at(Node.Site.PUBLISHED);
+      }
       if (isForced == (at == source)) {
         around = around.nextDataId();
         Disk.Markers markers =

@@ -191,6 +191,8 @@ final class DriverModel {
       }
     } else if (effect instanceof Effect.AskPeers) {
       askPeers();
+    } else if (effect instanceof Effect.ClaimPlace) {
+      claimPlace();
     } else if (effect instanceof Effect.Renounce) {
       raft.transfer(self);
     } else if (effect instanceof Effect.AskConsent ask) {
@@ -352,6 +354,23 @@ final class DriverModel {
     }
   }
 
+  /** {@code PlaceClaim}. */
+  private void claimPlace() {
+    for (int leader = 0; leader < world.nodes.length; leader++) {
+      if (world.nodes[leader].leads() && !world.finds(leader, self) && locates(leader)) {
+        new LeaderModel(world, leader).claimed(self);
+      }
+    }
+  }
+
+  /** Whether this node can call {@code leader}, if necessary at the address that a peer has. */
+  private boolean locates(int leader) {
+    return world.reaches(self, leader)
+        || (world.reachesOnceTold(self, leader)
+            && IntStream.range(0, world.nodes.length)
+                .anyMatch(peer -> world.reaches(self, peer) && world.finds(peer, leader)));
+  }
+
   /** Calls a member, as a leader if there is a {@code repairObstacle}. */
   void call(int peer, Optional<String> repairObstacle) {
     Node other = world.nodes[peer];
@@ -398,8 +417,8 @@ final class DriverModel {
     }
     for (int leader = 0; leader < world.nodes.length && objection.isEmpty(); leader++) {
       int cluster = node().raft().cluster();
-      if (world.reaches(self, leader)
-          && world.nodes[leader].leads()
+      if (world.nodes[leader].leads()
+          && locates(leader)
           && (cluster == 0 || cluster == world.nodes[leader].raft().cluster())) {
         return new Event.Consent(reason, new LeaderModel(world, leader).objection(self));
       }

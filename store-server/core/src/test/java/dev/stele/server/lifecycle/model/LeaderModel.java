@@ -36,8 +36,13 @@ final class LeaderModel {
   }
 
   private Situation situation() {
+    return situation(0, 0);
+  }
+
+  /** With a bit for each node that a mutant takes for silent, or for one with data. */
+  private Situation situation(int silent, int presumedData) {
     int alive = 1 << leader;
-    int withData = 1 << leader;
+    int withData = 1 << leader | presumedData;
     int behind = 0;
     for (int node = 0; node < world.nodes.length; node++) {
       if (raft.connects(leader, node)
@@ -47,7 +52,7 @@ final class LeaderModel {
       withData |= world.nodes[node].raft().commit() > 0 ? 1 << node : 0;
       behind |= world.nodes[node].log() == world.nodes[leader].log() ? 0 : 1 << node;
     }
-    return world.model.situation(config(), leader, alive, withData, behind);
+    return world.model.situation(config(), leader, alive & ~silent, withData, behind);
   }
 
   Optional<String> objection(int node) {
@@ -94,6 +99,49 @@ final class LeaderModel {
         .isEmpty();
   }
 
+  private boolean has(OldBehavior mutant) {
+    return world.model.scenario.behaviors().contains(mutant);
+  }
+
+  /** {@code Replacements}. */
+  void claimed(int node) {
+    Node member = world.nodes[node];
+    if (has(OldBehavior.CLAIM_IS_IGNORED) || isChanging() || !config().at(node).isListed()) {
+      return;
+    }
+    Situation now = situation(0, has(OldBehavior.CLAIM_NEEDS_NO_QUORUM_WITH_DATA) ? -1 : 0);
+    int incarnation = member.disk().incarnation();
+    if (RepairRules.objectionElsewhere(member.instance(node, true), Optional.empty(), now)
+        .isPresent()) {
+      return;
+    }
+    if (config().at(node).incarnation() == incarnation) {
+      if (member.raft().group() == world.nodes[leader].raft().group()) {
+        raft.append(leader, config().moving(node));
+      }
+    } else if (member.state().awaitsRepair()) {
+      Membership.Repair repair = repair(node, incarnation);
+      if (MembershipPlan.next(repair, Config.newAddress(node), now)
+              instanceof MembershipPlan.Configure step
+          && admits(node)) {
+        noteExtension();
+        Config.Role role = Config.Role.valueOf(now.intent(repair).name());
+        Config next = config().changing(node, incarnation, role);
+        boolean moves = step.learners().contains(Config.newAddress(node));
+        raft.append(leader, moves ? next.moving(node) : next);
+        new Rules(world).quorumHasData(leader);
+      }
+    }
+  }
+
+  /** The same question as {@link #acceptsCopy}, for a process without data. */
+  boolean acceptsDuplicate(int node) {
+    Situation now = situation(has(OldBehavior.CLAIM_DISPLACES_A_LIVE_MEMBER) ? 1 << node : 0, 0);
+    MoveRules.Instance duplicate =
+        new MoveRules.Instance(RaftIds.of(Config.id(node), "other"), Config.newAddress(node), -1);
+    return RepairRules.objectionElsewhere(duplicate, Optional.empty(), now).isEmpty();
+  }
+
   boolean hasWork(int node) {
     return !isChanging() && needed(node) != null;
   }
@@ -135,18 +183,15 @@ final class LeaderModel {
     return wish == Node.Wish.ADD ? new Membership.Add(Config.address(node), false) : null;
   }
 
-  private static Membership.Change repair(int node, int incarnation) {
+  private static Membership.Repair repair(int node, int incarnation) {
     return new Membership.Repair(
         Config.id(node), RaftIds.incarnation(Config.raftId(node, incarnation)));
   }
 
   private void configure(int node, MembershipPlan.Configure step, Intent intent) {
     if (step.newcomer().isPresent()) {
-      if (admits(node)) {
-        if (world.nodes[leader].log().history.cluster()
-            != world.past.acknowledged().get(0).history.cluster()) {
-          world.note(Limit.AMBIGUOUS_AGE);
-        }
+      if (world.finds(leader, node) && admits(node)) {
+        noteExtension();
         boolean isUnmarked = intent == Intent.PROMOTING && world.nodes[leader].setup().isOld();
         if (isUnmarked) {
           world.note(Limit.OLD_RELEASE);
@@ -162,11 +207,18 @@ final class LeaderModel {
     }
   }
 
+  private void noteExtension() {
+    if (world.nodes[leader].log().history.cluster()
+        != world.past.acknowledged().get(0).history.cluster()) {
+      world.note(Limit.AMBIGUOUS_AGE);
+    }
+  }
+
   /** {@code JoinCheck}. The node must then answer Raft's requests before the change is appended. */
   private boolean admits(int node) {
     Disk.Raft own = world.nodes[leader].raft();
     Disk.Raft other = world.nodes[node].raft();
-    if (!world.reaches(leader, node)
+    if (!world.reachesOnceTold(leader, node)
         || !world.nodes[node].state().isNewcomer()
         || (other.cluster() != 0
             && (other.cluster() != own.cluster() || other.group() != own.group()))) {

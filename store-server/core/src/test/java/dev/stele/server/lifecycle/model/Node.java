@@ -39,7 +39,9 @@ record Node(Setup setup, Disk disk, @Nullable State state, boolean leads, Around
     /** Only its own settings have the new address. */
     MOVED,
     /** All nodes' settings have it. */
-    PUBLISHED
+    PUBLISHED,
+    /** Only its own settings will ever have it. */
+    RESCHEDULED
   }
 
   /**

@@ -36,6 +36,8 @@ record Step(Kind kind, int node, int other, int crashAfter) {
     REOPEN("reopens to install a snapshot"),
     MOVE("restarts at another address"),
     CLONE("is copied, and the copy starts at another address"),
+    RESCHEDULE("restarts on an empty disk at another address, which no other settings get"),
+    DUPLICATE("keeps running, and its id starts on an empty disk at another address"),
     FAIL_TO_OPEN("restarts, and finds its log damaged"),
     REQUEST("is told to rejoin"),
     REQUEST_WHILE_DOWN("restarts, and has been told to rejoin");

@@ -115,14 +115,19 @@ final class World {
 
   /** Whether {@code from} has the current address of {@code to}. */
   boolean finds(int from, int to) {
-    return nodes[to].around().site() != Node.Site.MOVED
+    Node.Site site = nodes[to].around().site();
+    return (site != Node.Site.MOVED && site != Node.Site.RESCHEDULED)
         || (nodes[from].log() != null && nodes[from].log().config.at(to).moved());
   }
 
   /** Whether a call that names its receiver gets through. */
   boolean reaches(int from, int to) {
+    return finds(from, to) && reachesOnceTold(from, to);
+  }
+
+  /** The same, if {@code from} has been told the address. */
+  boolean reachesOnceTold(int from, int to) {
     return from != to
-        && finds(from, to)
         && !nodes[from].around().isolated()
         && nodes[to].isReachable()
         && knowsId(from, to);
