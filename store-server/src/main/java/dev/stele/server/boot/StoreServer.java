@@ -239,6 +239,7 @@ public final class StoreServer implements AutoCloseable {
   }
 
   private void begin() {
+    warnOfTwoVoters();
     if (options.faults().isEmpty()) {
       supervisor.start(threads, this::stopAfterFault);
     }
@@ -257,6 +258,18 @@ public final class StoreServer implements AutoCloseable {
         .addKeyValue("data", config.node().dataDir())
         .addKeyValue("version", BuildVersion.text())
         .log("listening");
+  }
+
+  private void warnOfTwoVoters() {
+    int voters = membership().members().voters().size();
+    boolean founds = voters == 0 && !config.cluster().join() && !config.relay().isOn();
+    if ((founds ? config.cluster().nodes().size() : voters) == 2) {
+      LOG.atWarn()
+          .addKeyValue("node", nodeId())
+          .log(
+              "the cluster has two voters, and tolerates no failure: it is unavailable while either"
+                  + " is down or restarts. Add a third");
+    }
   }
 
   private void leave() {

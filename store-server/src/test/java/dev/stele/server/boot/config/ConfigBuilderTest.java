@@ -6,7 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.port.NodeAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -44,6 +48,33 @@ final class ConfigBuilderTest {
             .set("cluster.secret", "0123456789abcdef")
             .build();
     assertThat(config.cluster().nodes()).hasSize(2);
+  }
+
+  @Test
+  void aServersVariablesApplyOnlyOnRequestAndNeverLeadToASeparateCluster(@TempDir Path data) {
+    String nodes = "a=127.0.0.1:9000/127.0.0.1:9001,b=10.0.0.2:1/10.0.0.2:2";
+    Map<String, String> variables =
+        Map.of(
+            "STELE_NODE_ID", "a",
+            "STELE_CLUSTER_NODES", nodes,
+            "STELE_CLUSTER_SECRET", "0123456789abcdef",
+            "STELE_API_LISTEN", "127.0.0.1:1",
+            "STELE_CLUSTER_PORT", "tcp://10.0.0.1:7400");
+    ConfigBuilder builder = StoreConfig.builder().dataDir(data).ports(9000);
+    assertThatThrownBy(() -> ServerVariables.buildWithout(variables, builder))
+        .isInstanceOf(ConfigException.class)
+        .hasMessageContaining("STELE_CLUSTER_NODES");
+    List<String> reported = new ArrayList<>();
+    assertThat(builder.build(Map.of("STELE_NODE_ID", "a"), reported::addAll).node().id())
+        .isEqualTo("n0");
+    assertThat(reported).containsExactly("STELE_NODE_ID");
+    assertThat(ServerVariables.ignored(variables, Map.of("cluster.nodes", nodes, "node.id", "b")))
+        .containsExactly("STELE_CLUSTER_SECRET", "STELE_NODE_ID", "STELE_API_LISTEN");
+
+    StoreConfig config = builder.environment(variables).build();
+    assertThat(config.node().id()).isEqualTo("a");
+    assertThat(config.cluster().nodes()).hasSize(2);
+    assertThat(config.api().listen()).hasToString("127.0.0.1:9000");
   }
 
   @ParameterizedTest
