@@ -20,7 +20,7 @@ import org.springframework.http.client.SimpleClientHttpRequestFactory;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.web.client.RestClient;
 
-/** A small control plane. Its three instances are also the three nodes of its store. */
+/** A small control plane. Its first three instances are also the three nodes of its store. */
 @SpringBootApplication
 @EnableScheduling
 @EnableSchedulerLock(defaultLockAtMostFor = "20s")

@@ -12,7 +12,7 @@ class PeerApi {
   private final RestClient peers;
   private final String instance;
 
-  PeerApi(RestClient.Builder loadBalanced, @Value("${instance}") String instance) {
+  PeerApi(RestClient.Builder loadBalanced, @Value("${instance:${HOSTNAME}}") String instance) {
     this.peers = loadBalanced.baseUrl("http://machines").build();
     this.instance = instance;
   }

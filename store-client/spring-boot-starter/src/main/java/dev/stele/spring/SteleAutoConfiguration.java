@@ -7,6 +7,7 @@ import dev.stele.spring.internal.HealthDetails;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -16,6 +17,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
 
 /** Creates the client, runs controllers and electors, and adds metrics and a health indicator. */
@@ -38,6 +40,12 @@ public class SteleAutoConfiguration {
     observations.ifUnique(builder::observationRegistry);
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     return builder.build();
+  }
+
+  /** Runs before any bean is created, because an ignored variable may be why one fails. */
+  @Bean
+  static BeanFactoryPostProcessor steleVariableCheck(ConfigurableEnvironment environment) {
+    return beans -> UnknownProperties.warnOfVariables(environment);
   }
 
   @Bean

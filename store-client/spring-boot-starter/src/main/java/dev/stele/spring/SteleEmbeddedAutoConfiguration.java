@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import dev.stele.client.ConnectionStatus;
 import dev.stele.client.StoreClient;
 import dev.stele.server.boot.NodeMeters;
-import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.spring.internal.WithoutCredentials;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AbstractDependsOnBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
@@ -37,6 +41,7 @@ import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
@@ -98,10 +103,15 @@ public class SteleEmbeddedAutoConfiguration {
   @ConditionalOnClass(name = SERVER)
   static class Node {
     @Bean
-    SteleNode steleNode(SteleEmbeddedProperties properties) {
-      ConfigBuilder config = StoreConfig.builder().ports(7400);
-      properties.nodeSettings().forEach(config::set);
-      return new SteleNode(config.build(), properties.restart());
+    SteleNode steleNode(SteleEmbeddedProperties properties, ConfigurableEnvironment environment) {
+      return TestNode.isWanted(environment)
+          ? TestNode.start(properties, environment)
+          : new SteleNode(NodeSettings.of(properties, environment), () -> {});
+    }
+
+    @Bean
+    static BeanPostProcessor steleTestCredentials(ConfigurableEnvironment environment) {
+      return new WithoutCredentials(() -> TestNode.dropsCredentials(environment));
     }
 
     /** So that every client, also one of the application, closes while the node still runs. */
@@ -114,14 +124,20 @@ public class SteleEmbeddedAutoConfiguration {
     @Bean
     @Order(Ordered.HIGHEST_PRECEDENCE)
     SteleClientCustomizer steleEmbeddedCluster(
-        SteleNode node, SteleProperties properties, Environment environment) {
-      StoreConfig config = node.server().config();
+        SteleNode node, SteleProperties properties, ConfigurableEnvironment environment) {
+      StoreConfig config = node.config();
+      Binder binder =
+          TestNode.isWanted(environment)
+              ? TestNode.ownProperties(environment)
+              : Binder.get(environment);
       boolean hasEndpoints =
-          Binder.get(environment).bind("stele.endpoints", Bindable.listOf(String.class)).isBound();
+          binder.bind("stele.endpoints", Bindable.listOf(String.class)).isBound();
       return client -> {
         if (!hasEndpoints) {
           client.endpoints(
-              Stream.concat(Stream.of(config.address()), config.cluster().nodes().stream())
+              Stream.concat(
+                      Stream.of(config.address()).filter(own -> !node.isClientOnly()),
+                      config.cluster().nodes().stream())
                   .map(NodeAddress::api)
                   .distinct()
                   .toList());
@@ -130,7 +146,15 @@ public class SteleEmbeddedAutoConfiguration {
         }
         StoreConfig.Tls tls = config.tls();
         if (properties.tls().ca() == null && usesNodeCertificate(tls, environment)) {
-          client.tls(Path.of(tls.ca()), Path.of(tls.cert()), Path.of(tls.key()));
+          try {
+            client.tls(Path.of(tls.ca()), Path.of(tls.cert()), Path.of(tls.key()));
+          } catch (IllegalArgumentException unusable) {
+            throw new IllegalStateException(
+                "the Stele client cannot use the files of stele.embedded.tls.*: "
+                    + unusable.getMessage()
+                    + ". For instances without a node certificate, set stele.tls.* to a client's",
+                unusable);
+          }
         }
       };
     }
@@ -156,11 +180,20 @@ public class SteleEmbeddedAutoConfiguration {
       return chosen.orElse(true);
     }
 
-    private static SteleHealth health(SteleNode node) {
+    private static SteleHealth health(SteleNode node, BeanFactory beans) {
+      Map<String, Object> details = new LinkedHashMap<>();
+      details.put("node", node.settings().id());
+      if (node.isClientOnly()) {
+        // Like a node, it is ready only while the cluster can serve it.
+        Duration timeout = beans.getBean(SteleProperties.class).healthTimeout();
+        ConnectionStatus connection =
+            SteleHealth.connection(beans.getBean(StoreClient.class), timeout);
+        details.put("role", "CLIENT");
+        connection.problem().ifPresent(why -> details.put("problem", why));
+        return new SteleHealth(connection.isConnected(), details);
+      }
       Optional<String> problem = node.whyNotReady();
       Leadership.Standing standing = node.server().leadership().standing();
-      Map<String, Object> details = new LinkedHashMap<>();
-      details.put("node", node.server().nodeId());
       details.put("role", standing.role().name());
       standing.leader().ifPresent(leader -> details.put("leader", leader));
       details.put("revision", node.server().revision());
@@ -177,7 +210,11 @@ public class SteleEmbeddedAutoConfiguration {
         return registry -> {
           node.observe(server -> new NodeMeters(server).bindTo(registry));
           Gauge.builder("stele.embedded.ready", node, it -> it.whyNotReady().isEmpty() ? 1 : 0)
-              .description("1 while the embedded node is ready")
+              .description("1 while the embedded node is ready, or this instance is only a client")
+              .register(registry);
+          Gauge.builder("stele.embedded.client.only", node, it -> it.isClientOnly() ? 1 : 0)
+              .description(
+                  "1 if this instance runs no node, because it is not listed or was removed")
               .register(registry);
           FunctionCounter.builder("stele.embedded.restarts", node, SteleNode::restarts)
               .description("Restarts of the embedded node after a fatal error")
@@ -193,9 +230,9 @@ public class SteleEmbeddedAutoConfiguration {
       @Bean
       @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
       org.springframework.boot.actuate.health.HealthIndicator steleNodeHealthIndicator(
-          SteleNode node) {
+          SteleNode node, BeanFactory beans) {
         return () -> {
-          SteleHealth health = health(node);
+          SteleHealth health = health(node, beans);
           return org.springframework.boot.actuate.health.Health.status(health.up() ? "UP" : "DOWN")
               .withDetails(health.details())
               .build();
@@ -210,9 +247,9 @@ public class SteleEmbeddedAutoConfiguration {
       @Bean
       @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
       org.springframework.boot.health.contributor.HealthIndicator steleNodeHealthIndicator(
-          SteleNode node) {
+          SteleNode node, BeanFactory beans) {
         return () -> {
-          SteleHealth health = health(node);
+          SteleHealth health = health(node, beans);
           return org.springframework.boot.health.contributor.Health.status(
                   health.up() ? "UP" : "DOWN")
               .withDetails(health.details())

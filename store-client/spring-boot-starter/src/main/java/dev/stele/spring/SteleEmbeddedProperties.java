@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
-import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.util.unit.DataSize;
 
 /**
@@ -17,7 +13,9 @@ import org.springframework.util.unit.DataSize;
  *
  * @param enabled Whether to run the node once another stele.embedded property is set.
  * @param dataDir Data directory of the node, on a local disk that outlives the process. Required.
- * @param nodeId This instance's id in stele.embedded.nodes.
+ * @param nodeId This instance's id in stele.embedded.nodes. By default its host name, or n0 if that
+ *     is listed and the host has an unrelated name. An instance that is not listed is only a
+ *     client.
  * @param nodes Initial members of the cluster, each id=host:api-port/host:raft-port, the same on
  *     every instance. By default the node is alone, on 127.0.0.1:7400.
  * @param clusterName Name of the cluster, which cannot change.
@@ -50,52 +48,6 @@ public record SteleEmbeddedProperties(
    * @param key File with the private key of the node's certificate.
    */
   public record Tls(@Nullable String ca, @Nullable String cert, @Nullable String key) {}
-
-  /** The node's configuration keys and values. */
-  Map<String, String> nodeSettings() {
-    Map<String, String> all = new LinkedHashMap<>();
-    put(all, "node.data-dir", dataDir);
-    put(all, "node.id", nodeId);
-    put(all, "cluster.name", clusterName);
-    put(all, "cluster.secret", secret);
-    put(all, "cluster.secret-file", secretFile);
-    put(all, "node.max-heap", maxHeap == null ? null : maxHeap.toBytes() + "B");
-    put(all, "tls.ca", tls.ca);
-    put(all, "tls.cert", tls.cert);
-    put(all, "tls.key", tls.key);
-    if (tls.ca != null || tls.cert != null || tls.key != null) {
-      all.put("tls.mode", "require");
-    }
-    if (!nodes.isEmpty()) {
-      all.put("cluster.nodes", String.join(",", nodes));
-      putOwnAddresses(all);
-    }
-    all.putAll(settings);
-    if (all.getOrDefault("node.data-dir", "").isBlank()) {
-      throw new InvalidConfigurationPropertyValueException(
-          "stele.embedded.data-dir", dataDir, "an embedded node needs a data directory of its own");
-    }
-    return all;
-  }
-
-  /** The node itself reports a malformed list, or one without its id. */
-  private void putOwnAddresses(Map<String, String> all) {
-    Pattern own = Pattern.compile(Pattern.quote(nodeId) + "=(.+:(\\d{1,5}))/(.+)");
-    for (String node : nodes) {
-      Matcher parts = own.matcher(node.strip());
-      if (parts.matches()) {
-        all.put("api.listen", parts.group(1));
-        all.put("raft.listen", parts.group(3));
-        all.put("http.listen", "127.0.0.1:" + (Integer.parseInt(parts.group(2)) + 2));
-      }
-    }
-  }
-
-  private static void put(Map<String, String> all, String key, @Nullable String value) {
-    if (value != null) {
-      all.put(key, value);
-    }
-  }
 
   /** Leaves out the secret. */
   @Override

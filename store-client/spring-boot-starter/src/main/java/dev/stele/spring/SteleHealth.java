@@ -53,7 +53,7 @@ record SteleHealth(boolean up, Map<String, Object> details) {
     return new SteleHealth(up, details);
   }
 
-  private static ConnectionStatus connection(StoreClient client, Duration timeout) {
+  static ConnectionStatus connection(StoreClient client, Duration timeout) {
     String problem;
     try {
       return client.connectionStatus().get(timeout.toMillis(), TimeUnit.MILLISECONDS);

@@ -2,7 +2,9 @@
 package dev.stele.spring;
 
 import dev.stele.server.boot.DataDirectory;
+import dev.stele.server.boot.DataOwner;
 import dev.stele.server.boot.SetAside;
+import dev.stele.server.boot.StartException;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.lifecycle.Founding;
@@ -33,6 +35,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>If a cluster was ever formed under the mount point of the data volume, the node restarts on
  * that cluster when the volume is unmounted.
+ *
+ * <p>An instance that {@code stele.embedded.nodes} does not list, or that the cluster has removed,
+ * is {@linkplain #isClientOnly only a client}.
  */
 public final class SteleNode implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
@@ -43,28 +48,77 @@ public final class SteleNode implements AutoCloseable {
   /** After a node has run for this long, the backoff starts over. */
   private static final Duration STABLE = Duration.ofMinutes(1);
 
+  private final NodeSettings settings;
   private final StoreConfig config;
   private final List<Consumer<StoreServer>> observers = new ArrayList<>();
   private final CountDownLatch closed = new CountDownLatch(1);
-  private volatile StoreServer server;
+  private final Runnable afterClose;
+  private volatile @Nullable StoreServer server;
   private volatile @Nullable String restartFailure;
   private final AtomicInteger restarts = new AtomicInteger();
 
   /** Returns once the node listens. It does not wait for the other instances. */
-  SteleNode(StoreConfig config, boolean restart) {
-    this.config = config;
-    server = StoreServer.start(config);
-    if (restart) {
-      Thread keeper = new Thread(this::keepRunning, "stele-restart");
-      // An application without a web server would exit while its node is down.
-      keeper.setDaemon(false);
-      keeper.start();
+  SteleNode(NodeSettings settings, Runnable afterClose) {
+    this.settings = settings;
+    this.afterClose = afterClose;
+    config = settings.build();
+    if (settings.isListed()) {
+      start();
+    }
+    Thread keeper = new Thread(this::keepRunning, "stele-restart");
+    // An application without a web server would exit while it runs no node.
+    keeper.setDaemon(false);
+    keeper.start();
+  }
+
+  private void start() {
+    try {
+      server = StoreServer.start(config);
+    } catch (StartException e) {
+      if (!hasRemovedData()) {
+        throw NodeSettings.inSpringTerms(e);
+      }
+      server = null;
     }
   }
 
-  /** The current node. It is another object after each restart. */
+  private boolean hasRemovedData() {
+    try {
+      return DataOwner.of(config.node().dataDir())
+          .equals(Optional.of(new DataOwner(settings.id(), true)));
+    } catch (IOException | StartException unreadable) {
+      return false; // The start's own failure is reported.
+    }
+  }
+
+  /**
+   * The current node. It is another object after each restart.
+   *
+   * @throws IllegalStateException if this instance started as {@linkplain #isClientOnly only a
+   *     client}
+   */
   public StoreServer server() {
-    return server;
+    StoreServer current = server;
+    if (current == null) {
+      throw new IllegalStateException(
+          "instance " + settings.id() + " is only a client, and runs no node: see isClientOnly()");
+    }
+    return current;
+  }
+
+  /** Whether this instance runs no node, because it is not listed or was removed. */
+  public boolean isClientOnly() {
+    StoreServer current = server;
+    return current == null || current.wasRemoved();
+  }
+
+  NodeSettings settings() {
+    return settings;
+  }
+
+  /** At an instance that is not listed, the configuration of the first node. */
+  StoreConfig config() {
+    return config;
   }
 
   /** How often the node has restarted after a fatal error. */
@@ -72,28 +126,43 @@ public final class SteleNode implements AutoCloseable {
     return restarts.get();
   }
 
-  /** Why the node is not ready; empty if it is. */
+  /** Why the node is not ready; empty if it is, or if this instance is only a client. */
   public Optional<String> whyNotReady() {
     String failure = restartFailure;
-    return failure != null ? Optional.of(failure) : server.whyNotReady();
+    if (isClientOnly()) {
+      return Optional.empty();
+    }
+    return Optional.ofNullable(failure).or(server()::whyNotReady).map(NodeSettings::inSpringTerms);
   }
 
   /** Passes the current node to {@code observer}, and the new one after each restart. */
   synchronized void observe(Consumer<StoreServer> observer) {
     observers.add(observer);
-    observer.accept(server);
+    if (server != null) {
+      observer.accept(server);
+    }
   }
 
   private void keepRunning() {
     long pauseMillis = FIRST_PAUSE_MILLIS;
     while (true) {
       try {
+        if (isClientOnly()) {
+          warnIfRemoved();
+          closed.await();
+          return;
+        }
         long sinceNanos = System.nanoTime();
-        server.awaitStopped();
+        server().awaitStopped();
+        if (isClientOnly()) {
+          continue;
+        }
         if (System.nanoTime() - sinceNanos > STABLE.toNanos()) {
           pauseMillis = FIRST_PAUSE_MILLIS;
         }
-        if (server.fault().isEmpty() || closed.await(pauseMillis, TimeUnit.MILLISECONDS)) {
+        if (!settings.restarts()
+            || server().fault().isEmpty()
+            || closed.await(pauseMillis, TimeUnit.MILLISECONDS)) {
           return;
         }
         pauseMillis = Math.min(LONGEST_PAUSE_MILLIS, 2 * pauseMillis);
@@ -107,19 +176,33 @@ public final class SteleNode implements AutoCloseable {
     }
   }
 
+  private void warnIfRemoved() {
+    if (settings.isListed()) {
+      LOG.warn(
+          "instance {} is only a client of Stele, because its node was removed from the cluster.{}",
+          settings.id(),
+          config.tls().cert().isEmpty()
+              ? ""
+              : " The cluster denies that node's certificate, so stele.tls.* must name a client's");
+    }
+  }
+
   private synchronized void restart() {
     if (closed.getCount() == 0) {
       return;
     }
     try {
       requireData();
-      server = StoreServer.start(config);
+      start();
     } catch (IOException | RuntimeException | LinkageError e) {
       restartFailure = "the node cannot restart: " + e.getMessage();
       LOG.error("cannot restart the embedded Stele node, and will try again", e);
       return;
     }
     restartFailure = null;
+    if (server == null) {
+      return;
+    }
     restarts.incrementAndGet();
     LOG.warn("restarted the embedded Stele node after a fatal error");
     observers.forEach(observer -> observer.accept(server));
@@ -129,7 +212,7 @@ public final class SteleNode implements AutoCloseable {
     boolean mayFound = !config.cluster().join() && !config.relay().isOn();
     Path data = config.node().dataDir();
     if (Founding.risksEmptyCluster(
-        mayFound, DataDirectory.belonging(data), server.revision() > 0, isRejoining(data))) {
+        mayFound, DataDirectory.belonging(data), server().revision() > 0, isRejoining(data))) {
       throw new IllegalStateException(
           data
               + " has lost its data, and the node could form a new, empty cluster. Mount its volume,"
@@ -148,6 +231,12 @@ public final class SteleNode implements AutoCloseable {
   @Override
   public synchronized void close() {
     closed.countDown();
-    server.close();
+    try {
+      if (server != null) {
+        server.close();
+      }
+    } finally {
+      afterClose.run();
+    }
   }
 }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.boot.StoreServer;
+import dev.stele.server.port.Membership;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateName;
@@ -22,12 +25,16 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.actuate.health.Health;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.actuate.health.Status;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 
@@ -97,6 +104,55 @@ final class EmbeddedClusterIT {
       Files.move(data.resolve("away" + instance), data.resolve("n" + instance));
     }
     everyInstanceWrites();
+  }
+
+  @Test
+  void anUnlistedAndARemovedInstanceAreOnlyClients() throws Exception {
+    start(3, TestPropertyValues.empty());
+    assertIsOnlyAClient(3);
+    assertThat(data.resolve("n3")).doesNotExist();
+
+    await()
+        .atMost(TIMEOUT)
+        .until(
+            () -> {
+              for (int instance : ALL) {
+                StoreServer server = node(instance).server();
+                if (server.nodeId().equals(server.leadership().standing().leader().orElse(""))) {
+                  long deadline = System.nanoTime() + TIMEOUT.toNanos();
+                  var change =
+                      instance == 2 ? new Membership.Transfer("n0") : new Membership.Remove("n2");
+                  server.membership().change(change, deadline).get(2, TimeUnit.MINUTES);
+                }
+              }
+              return node(2).isClientOnly();
+            });
+    assertIsOnlyAClient(2);
+    instances.get(2).close();
+    start(2, TestPropertyValues.empty());
+    assertIsOnlyAClient(2);
+    assertThatThrownBy(node(2)::server).hasMessageContaining("n2 is only a client");
+
+    instances.get(0).close();
+    await().atMost(TIMEOUT).until(() -> health(3).getStatus().equals(Status.DOWN));
+  }
+
+  private void assertIsOnlyAClient(int instance) throws Exception {
+    assertThat(node(instance).isClientOnly()).isTrue();
+    StoreClient client = instances.get(instance).getBean(StoreClient.class);
+    client
+        .facts()
+        .put(Keys.desired("web"), DesiredState.replicas(instance))
+        .get(2, TimeUnit.MINUTES);
+    await().atMost(TIMEOUT).until(() -> health(instance).getStatus().equals(Status.UP));
+    assertThat(health(instance).getDetails()).containsEntry("role", "CLIENT");
+  }
+
+  private Health health(int instance) {
+    return instances
+        .get(instance)
+        .getBean("steleNodeHealthIndicator", HealthIndicator.class)
+        .health();
   }
 
   private void roll(TestPropertyValues properties) {

@@ -16,16 +16,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.logging.LogLevel;
+import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 
 /** {@code stele.embedded.*} with one node. EmbeddedClusterIT runs three. */
 final class EmbeddedNodeIT {
@@ -38,6 +44,11 @@ final class EmbeddedNodeIT {
           .withConfiguration(
               AutoConfigurations.of(
                   SteleAutoConfiguration.class, SteleEmbeddedAutoConfiguration.class));
+
+  @AfterEach
+  void resetLogging() {
+    LoggingSystem.get(getClass().getClassLoader()).setLogLevel(StoreServer.class.getName(), null);
+  }
 
   private ApplicationContextRunner node() {
     int port = FreePorts.findRow(3);
@@ -73,7 +84,8 @@ final class EmbeddedNodeIT {
   void aMistakeFailsTheStartWithItsCause() {
     assertRefused(runner.withPropertyValues("stele.embedded.node-id=a"), "stele.embedded.data-dir");
     assertRefused(node().withPropertyValues("stele.embedded.secert=x"), "stele.embedded.secert");
-    assertRefused(node().withPropertyValues("stele.embedded.node-id=other"), "cluster.nodes");
+    assertRefused(
+        node().withPropertyValues("stele.embedded.node-id=other"), "stele.embedded.nodes");
     assertRefused(node().withPropertyValues("stele.embedded.settings.no.key=1"), "no.key");
     assertRefused(
         node().withClassLoader(new FilteredClassLoader("dev.stele.server")),
@@ -120,6 +132,24 @@ final class EmbeddedNodeIT {
               last.set(node.server());
             });
     assertThat(last.get().whenStopped().toCompletableFuture().getNow(null)).isEmpty();
+  }
+
+  @Test
+  @Tag("integration")
+  @ExtendWith(OutputCaptureExtension.class)
+  void twoVotersGetAWarningAndAnotherInstanceCannotTakeTheirData(CapturedOutput output) {
+    // With stele-testing, a node logs only errors by default.
+    LoggingSystem.get(getClass().getClassLoader())
+        .setLogLevel(StoreServer.class.getName(), LogLevel.WARN);
+    node()
+        .withPropertyValues(
+            "stele.embedded.nodes=" + absentPeers().replaceFirst(",c=.*", ""),
+            "stele.embedded.secret=only-for-this-test")
+        .run(
+            context -> {
+              assertThat(output).contains("two voters, and tolerates no failure");
+              assertRefused(node(), "give this node its own stele.embedded.data-dir");
+            });
   }
 
   /** The mount point may be empty, or have the files of a start that came before the mount. */

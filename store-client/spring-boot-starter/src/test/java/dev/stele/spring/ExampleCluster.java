@@ -38,7 +38,8 @@ final class ExampleCluster implements AutoCloseable {
   private static final List<Integer> ALL = IntStream.range(0, SIZE).boxed().toList();
 
   private final ExampleNetwork network;
-  private final JobRuns jobs = new JobRuns(ALL.stream().map(ExampleCluster::log).toList());
+  private final JobRuns jobs =
+      new JobRuns("report", ALL.stream().map(ExampleCluster::log).toList());
   private final Process[] processes = new Process[SIZE];
   private final HttpClient http = HttpClient.newHttpClient();
   private final List<Integer> acknowledged = new CopyOnWriteArrayList<>();

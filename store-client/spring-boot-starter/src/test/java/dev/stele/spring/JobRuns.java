@@ -15,23 +15,24 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The runs of the embedding example's job, from the logs of instances that share a clock. */
+/** The runs of a job of the embedding example, from the logs of instances that share a clock. */
 final class JobRuns {
-  private static final Pattern LINE =
-      Pattern.compile("(?m)^(\\S+) +INFO .*: report (started|ended)$");
+  record Event(Instant time, int instance, boolean started, long token) {}
 
-  record Event(Instant time, int instance, boolean started) {}
-
+  private final Pattern lines;
   private final List<Path> logs;
   private final List<Event> kills = new ArrayList<>();
 
-  JobRuns(List<Path> logs) {
+  JobRuns(String job, List<Path> logs) {
+    lines =
+        Pattern.compile(
+            "(?m)^(\\S+) +INFO .*: " + job + " (started|ended)(?: with token (\\d+))?\n");
     this.logs = logs;
   }
 
   /** A killed process cannot log the end of its run. */
   void killed(int instance) {
-    kills.add(new Event(Instant.now(), instance, false));
+    kills.add(new Event(Instant.now(), instance, false, 0));
   }
 
   /** The instance of each run that started after this time. */
@@ -40,6 +41,11 @@ final class JobRuns {
         .filter(event -> event.started() && event.time().isAfter(time))
         .map(Event::instance)
         .toList();
+  }
+
+  /** The fencing token of each run, in the order of their starts. */
+  List<Long> tokens() throws IOException {
+    return events().stream().filter(Event::started).map(Event::token).toList();
   }
 
   void assertNoOverlap() throws IOException {
@@ -59,10 +65,11 @@ final class JobRuns {
   private List<Event> events() throws IOException {
     List<Event> events = new ArrayList<>(kills);
     for (int instance = 0; instance < logs.size(); instance++) {
-      Matcher line = LINE.matcher(new String(Files.readAllBytes(logs.get(instance)), UTF_8));
+      Matcher line = lines.matcher(new String(Files.readAllBytes(logs.get(instance)), UTF_8));
       while (line.find()) {
         Instant time = OffsetDateTime.parse(line.group(1)).toInstant();
-        events.add(new Event(time, instance, line.group(2).equals("started")));
+        long token = line.group(3) == null ? 0 : Long.parseLong(line.group(3));
+        events.add(new Event(time, instance, line.group(2).equals("started"), token));
       }
     }
     events.sort(Comparator.comparing(Event::time));

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
@@ -130,6 +131,17 @@ final class SpringBootVersionsIT {
   })
   void threeInstancesOfTheEmbeddingExampleLoseNothing(String boot, String cloud, String shedLock)
       throws Exception {
+    runExample(ExampleCluster.class, boot, cloud, shedLock);
+  }
+
+  @Test
+  void theEmbeddingExampleScalesRestartsAndReplacesAVoter() throws Exception {
+    runExample(
+        ScaledExample.class, "spring-boot.version", "spring-cloud.version", "shedlock.version");
+  }
+
+  private void runExample(Class<?> driver, String boot, String cloud, String shedLock)
+      throws Exception {
     assumeTrue(ExampleNetwork.isAvailable(), "needs unshare, ip and user namespaces");
     project.copy(ROOT.resolve("store-client/examples/embedded"), Map.of());
     project.build(
@@ -144,7 +156,7 @@ final class SpringBootVersionsIT {
                 QUICK_JVM,
                 "-cp",
                 System.getProperty("java.class.path"),
-                ExampleCluster.class.getName()));
+                driver.getName()));
     try {
       assertThat(cluster.waitFor(20, TimeUnit.MINUTES)).as(project.output()).isTrue();
       assertThat(cluster.exitValue()).as(project.output()).isZero();

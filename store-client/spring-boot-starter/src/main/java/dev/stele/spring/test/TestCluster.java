@@ -2,12 +2,11 @@
 package dev.stele.spring.test;
 
 import dev.stele.server.testing.LocalCluster;
-import dev.stele.spring.SteleProperties;
+import dev.stele.spring.internal.WithoutCredentials;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -40,7 +39,7 @@ record TestCluster(int nodes, Map<String, String> settings) implements ContextCu
     // Registered first, so destroyed last: clients can still release their leases.
     beans.registerDisposableBean(BEAN, cluster::close);
     if (settings.keySet().stream().noneMatch(key -> key.startsWith("tls."))) {
-      context.getBeanFactory().addBeanPostProcessor(new WithoutCredentials());
+      context.getBeanFactory().addBeanPostProcessor(new WithoutCredentials(() -> true));
     }
     Map<String, Object> properties = new TreeMap<>();
     properties.put("stele.endpoints", String.join(",", cluster.endpoints()));
@@ -53,27 +52,6 @@ record TestCluster(int nodes, Map<String, String> settings) implements ContextCu
       properties.put("management.endpoint.health.validate-group-membership", "false");
     }
     context.getEnvironment().getPropertySources().addFirst(new MapPropertySource(BEAN, properties));
-  }
-
-  /** The application's certificates and token are for its real cluster. */
-  private static final class WithoutCredentials implements BeanPostProcessor {
-    @Override
-    public Object postProcessAfterInitialization(Object bean, String name) {
-      return bean instanceof SteleProperties real
-          ? new SteleProperties(
-              real.endpoints(),
-              real.requestTimeout(),
-              real.connectTimeout(),
-              real.sessions(),
-              real.discovery(),
-              new SteleProperties.Tls(null, null, null),
-              null,
-              null,
-              real.autoStartup(),
-              real.startupTimeout(),
-              real.healthTimeout())
-          : bean;
-    }
   }
 
   static final class Factory implements ContextCustomizerFactory {
