@@ -4,8 +4,14 @@ package dev.stele.server.common;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Ticker;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the deadlines and retries of all requests that wait in this node's consensus. One thread
@@ -26,6 +32,11 @@ public final class DeadlineSweeper implements AutoCloseable {
   private final Ticker ticker;
   private final List<Swept> swept = new CopyOnWriteArrayList<>();
   private final WorkerThread thread;
+  private final FaultPolicy faults;
+
+  /** Has no thread until it is first used. */
+  private volatile @Nullable ScheduledExecutorService timer;
+
   private volatile boolean hasDistantDeadline;
 
   /** Whether the thread will sweep again without being woken. */
@@ -33,6 +44,7 @@ public final class DeadlineSweeper implements AutoCloseable {
 
   public DeadlineSweeper(Ticker ticker, FaultPolicy faults) {
     this.ticker = ticker;
+    this.faults = faults;
     thread = new WorkerThread("stele-deadlines", this::step, faults, "the deadline sweep failed");
   }
 
@@ -71,8 +83,32 @@ public final class DeadlineSweeper implements AutoCloseable {
     }
   }
 
+  /**
+   * Runs {@code task} after a delay that may be shorter than the interval. Does nothing unless the
+   * sweeper is running, so the next sweep must do the same work.
+   */
+  public void after(long nanos, Runnable task) {
+    ScheduledExecutorService running = timer;
+    try {
+      if (running != null) {
+        Future<?> unused = running.schedule(() -> run(task), nanos, TimeUnit.NANOSECONDS);
+      }
+    } catch (RejectedExecutionException closed) {
+      // Closing times out all pending requests.
+    }
+  }
+
+  private void run(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException | Error e) {
+      faults.fatal("a delayed request failed", e);
+    }
+  }
+
   /** Starts the thread. */
   public void start() {
+    timer = Executors.newSingleThreadScheduledExecutor(WorkerThread.named("stele-delays"));
     thread.start();
   }
 
@@ -98,6 +134,7 @@ public final class DeadlineSweeper implements AutoCloseable {
       return;
     }
     thread.close();
+    Optional.ofNullable(timer).ifPresent(ScheduledExecutorService::shutdownNow);
     long theEnd = ticker.nanos() + Long.MAX_VALUE / 2;
     swept.forEach(one -> one.sweep(theEnd));
   }

@@ -136,9 +136,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.proposer = proposer(leadership, ticker, meters);
     this.bootstrap = new ClusterBootstrap(proposer, leadership, store, settings, ticker);
     this.noOps = new NoOpProposer(proposer, leadership, raft::peerCommits, raft::meta, ticker);
-    LeadershipConfirmer confirmer =
-        new LeadershipConfirmer(
-            identity.raftId(), groupId, raft.view(), queries(groupId), ticker, sweeper, meters);
+    LeadershipConfirmer confirmer = confirmer(identity, groupId, host.lifecycle(), ticker, meters);
     this.reads =
         new BatchedReadIndex(
             settings.selfId(), raft.view(), confirmer, channels, applied, ticker, sweeper);
@@ -151,6 +149,23 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.downloader = downloader(identity, settings.tls(), groupId, host.copies(), ticker, meters);
     this.health = new HealthMonitor(settings.selfId(), raft, this::copying, host.alarms(), faults);
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);
+  }
+
+  private LeadershipConfirmer confirmer(
+      PeerIdentity identity,
+      String groupId,
+      Lifecycle lifecycle,
+      Ticker ticker,
+      MeterRegistry meters) {
+    return new LeadershipConfirmer(
+        identity.raftId(),
+        groupId,
+        raft.view(),
+        () -> lifecycle.state().usesRaft() ? raft.meta().identity() : Optional.empty(),
+        queries(groupId),
+        ticker,
+        sweeper,
+        meters);
   }
 
   /**

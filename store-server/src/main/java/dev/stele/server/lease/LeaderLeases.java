@@ -225,7 +225,7 @@ final class LeaderLeases {
   }
 
   /**
-   * Called when a quorum check shows that this node was the leader after all of these had arrived.
+   * Called when a quorum check shows that this node was the leader after all of these were sent.
    */
   private void roundConfirmed(List<PendingRenewal> renewals, List<GrantedLease> due) {
     long now = time.now();

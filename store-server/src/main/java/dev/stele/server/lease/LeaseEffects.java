@@ -4,6 +4,7 @@ package dev.stele.server.lease;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
+import dev.stele.server.port.Vote;
 import java.util.function.Consumer;
 
 /**
@@ -20,6 +21,9 @@ interface LeaseEffects {
 
   /** Requests a quorum check that this node is the leader. The check starts after this call. */
   void confirm(long deadlineNanos, Consumer<Confirmation> outcome);
+
+  /** Checks whether {@code vote} confirms that this node is the leader. Asks no other node. */
+  void confirmByVote(Vote vote, long deadlineNanos, Consumer<Confirmation> outcome);
 
   /** Answers {@code renewal}. Called once for each. */
   void answer(PendingRenewal renewal, Renewal answer);

@@ -22,6 +22,7 @@ import dev.stele.server.port.Leadership.Confirmer;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.port.Vote;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -135,13 +136,13 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<Renewal> renew(LeaseRef lease, long deadlineNanos) {
+  public CompletableFuture<Renewal> renew(LeaseRef lease, Optional<Vote> vote, long deadlineNanos) {
     if (renewals.incrementAndGet() > MAX_RENEWALS) {
       renewals.decrementAndGet();
       metrics.answered(TOO_MANY);
       return CompletableFuture.completedFuture(TOO_MANY);
     }
-    PendingRenewal renewal = new PendingRenewal(lease, deadlineNanos);
+    PendingRenewal renewal = new PendingRenewal(lease, vote, deadlineNanos);
     submit(() -> lessor.renew(renewal));
     return renewal;
   }
@@ -351,6 +352,15 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
           setup
               .confirmations()
               .confirm(deadlineNanos)
+              .thenAccept(confirmation -> submit(() -> outcome.accept(confirmation)));
+    }
+
+    @Override
+    public void confirmByVote(Vote vote, long deadlineNanos, Consumer<Confirmation> outcome) {
+      CompletableFuture<Void> unused =
+          setup
+              .confirmations()
+              .confirmByVote(vote, deadlineNanos)
               .thenAccept(confirmation -> submit(() -> outcome.accept(confirmation)));
     }
 

@@ -7,12 +7,21 @@ import dev.stele.server.lease.GrantedLeases.RenewalList;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.Leadership.Confirmer.Leads;
 import dev.stele.server.port.Leadership.Confirmer.Unconfirmed;
+import dev.stele.server.port.Vote;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
 /**
  * Confirms this node's leadership with a quorum check, for renewals and for leases past their
  * deadline. One round is in flight at a time, and whatever arrives meanwhile joins the next one. If
  * a round fails, everything in it is retried in another round after the next scan.
+ *
+ * <p>A forwarded renewal needs no round if the vote that came with it suffices. A vote confirms
+ * nothing else: it may be older than another renewal, or than the deadline of a lease.
  */
 final class LeaseRenewals {
   private final long term;
@@ -24,6 +33,11 @@ final class LeaseRenewals {
 
   private final RenewalList waiting = new RenewalList();
   private final RenewalList inRound = new RenewalList();
+  private final Map<Vote, RenewalList> byVote = new LinkedHashMap<>();
+
+  /** Renewals whose votes are being checked. */
+  private final Set<RenewalList> inVote = new LinkedHashSet<>();
+
   private List<GrantedLease> dueInRound = List.of();
   private boolean inFlight;
   private boolean resting;
@@ -49,19 +63,25 @@ final class LeaseRenewals {
   interface ConfirmedRound {
     /**
      * The round proves that this node was the leader in this term, and no later term had a leader,
-     * at some moment after each of {@code renewals} had arrived and each of {@code due} was past
-     * its deadline.
+     * at some moment after each of {@code renewals} was sent and each of {@code due} was past its
+     * deadline.
      */
     void roundConfirmed(List<PendingRenewal> renewals, List<GrantedLease> due);
   }
 
-  /** Adds a renewal to the next round. */
+  /** Adds a renewal to the next round, or to those with the same vote. */
   void add(PendingRenewal renewal) {
-    waiting.add(renewal);
+    renewal
+        .vote()
+        .map(vote -> byVote.computeIfAbsent(vote, first -> new RenewalList()))
+        .orElse(waiting)
+        .add(renewal);
   }
 
   /** Starts a round if anything waits for one. */
   void begin() {
+    byVote.forEach(this::checkVote);
+    byVote.clear();
     if (inFlight || resting) {
       return;
     }
@@ -69,9 +89,28 @@ final class LeaseRenewals {
     if (waiting.isEmpty() && dueInRound.isEmpty()) {
       return;
     }
+    if (!dueInRound.isEmpty()) {
+      // Otherwise the round could end first, and expire a lease whose renewal has arrived.
+      inVote.forEach(renewals -> renewals.takeAll().forEach(waiting::add));
+    }
     inFlight = true;
     waiting.takeAll().forEach(inRound::add);
     effects.confirm(time.ticks() + timings.confirmNanos(), this::confirmed);
+  }
+
+  private void checkVote(Vote vote, RenewalList renewals) {
+    inVote.add(renewals);
+    effects.confirmByVote(
+        vote,
+        time.ticks() + timings.confirmNanos(),
+        confirmation -> {
+          inVote.remove(renewals);
+          if (confirmation instanceof Leads leads && leads.term() == term) {
+            roundConfirmed.roundConfirmed(renewals.takeAll(), List.of());
+          } else {
+            renewals.takeAll().forEach(waiting::add);
+          }
+        });
   }
 
   private void confirmed(Confirmation confirmation) {
@@ -95,17 +134,26 @@ final class LeaseRenewals {
   /** Responds to renewals that have timed out, and requeues those from a failed round. */
   void scan() {
     resting = false;
-    waiting.takeLate(time.ticks()).forEach(late -> effects.answer(late, notConfirmed));
-    inRound.takeLate(time.ticks()).forEach(late -> effects.answer(late, notConfirmed));
+    for (RenewalList renewals : pending()) {
+      renewals.takeLate(time.ticks()).forEach(late -> effects.answer(late, notConfirmed));
+    }
   }
 
   boolean isIdle() {
-    return !inFlight && !resting && waiting.isEmpty();
+    return !inFlight && !resting && waiting.isEmpty() && byVote.isEmpty() && inVote.isEmpty();
   }
 
   /** Completes all pending renewals with {@code answer}. */
   void end(Renewal answer) {
-    waiting.takeAll().forEach(renewal -> effects.answer(renewal, answer));
-    inRound.takeAll().forEach(renewal -> effects.answer(renewal, answer));
+    for (RenewalList renewals : pending()) {
+      renewals.takeAll().forEach(renewal -> effects.answer(renewal, answer));
+    }
+  }
+
+  private List<RenewalList> pending() {
+    List<RenewalList> all = new ArrayList<>(List.of(waiting, inRound));
+    all.addAll(byVote.values());
+    all.addAll(inVote);
+    return all;
   }
 }

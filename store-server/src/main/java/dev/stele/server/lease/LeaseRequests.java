@@ -4,6 +4,7 @@ package dev.stele.server.lease;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.Vote;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +27,16 @@ public interface LeaseRequests {
    * @param deadlineNanos on the node's {@link dev.stele.server.port.Ticker}; after it the answer is
    *     {@link Renewal.NotConfirmed}
    */
-  CompletableFuture<Renewal> renew(LeaseRef lease, long deadlineNanos);
+  default CompletableFuture<Renewal> renew(LeaseRef lease, long deadlineNanos) {
+    return renew(lease, Optional.empty(), deadlineNanos);
+  }
+
+  /**
+   * The same for a renewal that another node may have forwarded.
+   *
+   * @param vote of that node, cast after the renewal had arrived there
+   */
+  CompletableFuture<Renewal> renew(LeaseRef lease, Optional<Vote> vote, long deadlineNanos);
 
   /**
    * Waits until {@code name} is free. Callers get their turns in arrival order.

@@ -43,7 +43,9 @@ import java.util.OptionalLong;
  *   <li>The leader of a later term can't either. A confirmation that started after a found that T
  *       was the latest term. So the later leader was elected after a. It became ready after that,
  *       and only then read its clock and gave the lease its whole TTL. By its own clock, it
- *       proposes no end before a + TTL.
+ *       proposes no end before a + TTL. A forwarded renewal may instead be confirmed by the vote of
+ *       the node that forwarded it, which was cast at v, between s and a. The same argument then
+ *       gives v + TTL, which is enough.
  *   <li>A checkpoint may give the lease less than its TTL. It recorded the remaining time r at the
  *       moment p, when the deadline was p + r. A leader that reads the checkpoint is ready after p,
  *       so it counts until p + r or later. That is enough for every renewal that was acknowledged

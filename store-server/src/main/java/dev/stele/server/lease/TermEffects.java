@@ -4,6 +4,7 @@ package dev.stele.server.lease;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
+import dev.stele.server.port.Vote;
 import java.util.function.Consumer;
 
 /**
@@ -35,6 +36,10 @@ final class TermEffects {
 
   void confirm(long deadlineNanos, Consumer<Confirmation> outcome) {
     effects.confirm(deadlineNanos, confirmed -> event(() -> outcome.accept(confirmed)));
+  }
+
+  void confirmByVote(Vote vote, long deadlineNanos, Consumer<Confirmation> outcome) {
+    effects.confirmByVote(vote, deadlineNanos, confirmed -> event(() -> outcome.accept(confirmed)));
   }
 
   void answer(PendingRenewal renewal, Renewal answer) {

@@ -68,7 +68,12 @@ public final class PeerService {
   public CompletableFuture<CallResult<ConfirmedIndexResponse>> confirmedIndex(
       Call call, ConfirmedIndexRequest request) {
     checkGroup(context, request.getGroupId());
-    return context.peerQueries().confirmedIndex(call.deadlineNanos()).thenApply(this::answer);
+    PeerQueries node = context.peerQueries();
+    return call.source()
+        .vote()
+        .map(vote -> node.confirmedIndex(vote, call.deadlineNanos()))
+        .orElseGet(() -> node.confirmedIndex(call.deadlineNanos()))
+        .thenApply(this::answer);
   }
 
   private CallResult<ConfirmedIndexResponse> answer(PeerQueries.IndexAnswer answer) {

@@ -7,6 +7,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.Vote;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.PeerClient;
 import io.grpc.ClientCall;
@@ -39,6 +40,9 @@ import org.slf4j.LoggerFactory;
  * arrived here. So the leader counts the TTL from a later moment than the holder does, which is all
  * that the proof in {@code Lessor} needs. This class acknowledges nothing by itself, and never
  * reuses an answer.
+ *
+ * <p>The stream's headers carry this node's {@link Vote}. Sending a batch repeats that vote, so it
+ * is read again after the batch has closed, and a different one gets a new stream.
  *
  * <p>Thread-safe: all state is confined to {@link #serial}. The caller bounds the number of
  * renewals in flight.
@@ -129,8 +133,12 @@ public final class RenewalForwarder {
       return;
     }
     dropUnusableUpstream();
+    Optional<Vote> vote = context.peerQueries().vote();
+    if (upstream != null && !upstream.vote.equals(vote)) {
+      upstream.close("was asked in an earlier term");
+    }
     if (upstream == null) {
-      upstream = context.otherLeader().map(Upstream::new).orElse(null);
+      upstream = context.otherLeader().map(leader -> new Upstream(leader, vote)).orElse(null);
     }
     List<Pending> renewals = takeQueued();
     if (upstream == null) {
@@ -183,6 +191,7 @@ public final class RenewalForwarder {
   /** One stream to one leader. */
   private final class Upstream extends ClientCall.Listener<KeepAliveResponse> {
     private final NodeAddress leader;
+    private final Optional<Vote> vote;
     private final ClientCall<KeepAliveRequest, KeepAliveResponse> call;
 
     /** By batch number, oldest first. */
@@ -190,9 +199,10 @@ public final class RenewalForwarder {
 
     private long lastBatch;
 
-    Upstream(NodeAddress leader) {
+    Upstream(NodeAddress leader, Optional<Vote> vote) {
       this.leader = leader;
-      call = peers.keepAlive(leader, this);
+      this.vote = vote;
+      call = peers.keepAlive(leader, vote, this);
       call.request(RESPONSES_AHEAD);
     }
 

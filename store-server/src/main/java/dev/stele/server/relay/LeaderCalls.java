@@ -6,6 +6,7 @@ import dev.stele.proto.peer.v1.RegisterRelayResponse;
 import dev.stele.server.consensus.readindex.BatchedReadIndex;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.Vote;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.Optional;
@@ -50,8 +51,8 @@ final class LeaderCalls implements BatchedReadIndex.LeaderQueries, AutoCloseable
 
   @Override
   public CompletableFuture<PeerQueries.IndexAnswer> confirmedIndex(
-      String leader, long deadlineNanos) {
-    return channels().confirmedIndex(leader, deadlineNanos);
+      String leader, Optional<Vote> vote, long deadlineNanos) {
+    return channels().confirmedIndex(leader, vote, deadlineNanos);
   }
 
   /** Why the leader may not list this relay; empty if it certainly does. */

@@ -63,7 +63,9 @@ public final class RelayNode implements Replication {
     AppliedIndex applied = new AppliedIndex(releases, sweeper);
     hashes = new StateHashes(applied);
     leader = new LeaderCalls(setup, contact);
-    reads = new BatchedReadIndex(id, contact, leader, leader, applied, setup.ticker(), sweeper);
+    reads =
+        new BatchedReadIndex(
+            id, contact, Optional::empty, leader, leader, applied, setup.ticker(), sweeper);
     maintenance =
         new WorkerThread(
             "stele-relay-" + id,

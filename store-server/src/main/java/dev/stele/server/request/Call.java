@@ -3,13 +3,16 @@ package dev.stele.server.request;
 
 import dev.stele.server.memory.Account;
 import dev.stele.server.port.Caller;
+import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.StageClock;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.port.TraceContext;
+import dev.stele.server.port.Vote;
 import dev.stele.server.trace.NodeTracer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +43,8 @@ public final class Call extends StageClock {
   boolean batchable;
 
   @Nullable Runnable onQueued;
+
+  private volatile @Nullable PeerQueries voter;
 
   /** Null unless the call is traced. */
   NodeTracer.@Nullable CallSpan span;
@@ -73,7 +78,18 @@ public final class Call extends StageClock {
     Call step = new Call(source, part, partDeadlineNanos, ticker, root);
     step.batchable = batchable;
     step.waits = waits;
+    step.voter = voter;
     return step;
+  }
+
+  /** Sends the vote of {@code node} whenever this call is forwarded. Call it before routing. */
+  public void forwardWithVoteOf(PeerQueries node) {
+    voter = node;
+  }
+
+  /** The vote to send if the call is forwarded now. */
+  public Optional<Vote> voteToForward() {
+    return Optional.ofNullable(voter).flatMap(PeerQueries::vote);
   }
 
   /** Whether the caller asked to wait at the leader. */

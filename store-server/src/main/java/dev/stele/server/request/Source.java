@@ -4,6 +4,7 @@ package dev.stele.server.request;
 import dev.stele.server.memory.Account;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.Vote;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param credential with which the call was admitted
  * @param memory the call's account
  * @param relay the relay that makes or forwards the call; null if there is none
+ * @param vote what the calling node sent with the call; valid only for this call's requests
  */
 public record Source(
     Optional<String> peer,
@@ -25,22 +27,36 @@ public record Source(
     Caller caller,
     Credential credential,
     Account memory,
-    @Nullable Caller relay) {
+    @Nullable Caller relay,
+    Optional<Vote> vote) {
   /** A source whose credential is never rechecked. */
   public Source(Optional<String> peer, boolean forwarded, Origin origin, Caller caller) {
-    this(peer, forwarded, origin, caller, Credential.PERMANENT, Account.UNTRACKED, null);
+    this(
+        peer,
+        forwarded,
+        origin,
+        caller,
+        Credential.PERMANENT,
+        Account.UNTRACKED,
+        null,
+        Optional.empty());
   }
 
   /** The same caller on another connection. */
   public Source from(Origin other) {
-    return new Source(peer, forwarded, other, caller, credential, memory, relay);
+    return new Source(peer, forwarded, other, caller, credential, memory, relay, vote);
   }
 
   public Source with(Credential admitted, Account own) {
-    return new Source(peer, forwarded, origin, caller, admitted, own, relay);
+    return new Source(peer, forwarded, origin, caller, admitted, own, relay, vote);
   }
 
   public Source through(Caller via) {
-    return new Source(peer, forwarded, origin, caller, credential, memory, via);
+    return new Source(peer, forwarded, origin, caller, credential, memory, via, vote);
+  }
+
+  public Source voting(Vote sent) {
+    return new Source(
+        peer, forwarded, origin, caller, credential, memory, relay, Optional.of(sent));
   }
 }

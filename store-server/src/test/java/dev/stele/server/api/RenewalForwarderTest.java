@@ -22,6 +22,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.peer.RenewalForwarder;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.Vote;
 import io.grpc.ClientInterceptors;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
@@ -115,6 +116,29 @@ final class RenewalForwarderTest {
     assertThat(renewed.getRenewals(0).getRenewedTtlMillis()).isEqualTo(7_000);
     assertThat(theirs.next().getRenewals(0).getLost()).isEqualTo("its token is 9");
     assertThat(unsure.next().getRenewals(0).getNotConfirmed()).contains("not ready");
+  }
+
+  @Test
+  void eachRenewalCarriesTheFollowersCurrentVote() {
+    KeepAliveCall call = open();
+    for (Optional<Vote> vote :
+        List.of(
+            Optional.of(new Vote("n2~b", 7, "h")),
+            Optional.of(new Vote("n2~b", 8, "h")),
+            Optional.<Vote>empty())) {
+      follower.vote = vote;
+      assertThat(call.send(1, lease("mine", 3)).next().getRenewals(0).hasRenewedTtlMillis())
+          .isTrue();
+      assertThat(leader.leases.lastVote).isEqualTo(vote);
+    }
+  }
+
+  @Test
+  void nodeCannotVoteForAnother() {
+    follower.vote = Optional.of(new Vote("n3", 7, "h"));
+    assertThat(open().send(1, lease("mine", 3)).next().getRenewals(0).hasRenewedTtlMillis())
+        .isTrue();
+    assertThat(leader.leases.lastVote).isEmpty();
   }
 
   @Test

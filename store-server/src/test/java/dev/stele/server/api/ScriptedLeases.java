@@ -6,6 +6,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.lease.LeaseRequests;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.Vote;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -21,6 +22,9 @@ final class ScriptedLeases implements LeaseRequests {
   /** Answers renewals. */
   volatile Function<LeaseRef, CompletableFuture<Renewal>> renewals =
       lease -> CompletableFuture.completedFuture(new Renewal.Renewed(10_000));
+
+  /** The vote that came with the last renewal. */
+  volatile Optional<Vote> lastVote = Optional.empty();
 
   /** Whether waits get their turn only from the test. */
   volatile boolean holdsWaits;
@@ -52,7 +56,8 @@ final class ScriptedLeases implements LeaseRequests {
   }
 
   @Override
-  public CompletableFuture<Renewal> renew(LeaseRef lease, long deadlineNanos) {
+  public CompletableFuture<Renewal> renew(LeaseRef lease, Optional<Vote> vote, long deadlineNanos) {
+    lastVote = vote;
     CompletableFuture<Renewal> renewal = renewals.apply(lease);
     // Counted last: a test that sees the count goes on to answer what it holds.
     renewalsAsked.incrementAndGet();

@@ -32,6 +32,7 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.Vote;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.ServerContext.CheckpointSetup;
@@ -102,6 +103,7 @@ final class TestNode implements AutoCloseable {
   volatile CommandLog log = this::apply;
   volatile ReadIndex gate = new OpenGate();
   volatile Leadership.Standing standing;
+  volatile Optional<Vote> vote = Optional.empty();
   volatile PeerQueries.IndexAnswer index = new PeerQueries.ConfirmedIndex(7, 42);
 
   final Alarms alarms = new Alarms(Alarms.Listener.NONE);
@@ -423,6 +425,11 @@ final class TestNode implements AutoCloseable {
     @Override
     public String groupId() {
       return GROUP;
+    }
+
+    @Override
+    public Optional<Vote> vote() {
+      return vote;
     }
 
     @Override

@@ -44,6 +44,22 @@ final class DeadlineSweeperTest {
   }
 
   @Test
+  void delayedTaskRunsAndItsFailureIsReported() {
+    CompletableFuture<Throwable> fault = new CompletableFuture<>();
+    RuntimeException failure = new IllegalStateException("broken");
+    try (DeadlineSweeper sweep =
+        new DeadlineSweeper(Ticker.SYSTEM, (what, cause) -> fault.complete(cause))) {
+      sweep.start();
+      sweep.after(
+          1_000_000,
+          () -> {
+            throw failure;
+          });
+      assertThat(fault).succeedsWithin(Duration.ofSeconds(30)).isSameAs(failure);
+    }
+  }
+
+  @Test
   void armingNeverLosesWakeUp() {
     ConcurrentLinkedQueue<CompletableFuture<Void>> waiting = new ConcurrentLinkedQueue<>();
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS)) {

@@ -21,6 +21,7 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.Leadership.Confirmer.Leads;
 import dev.stele.server.port.Leadership.Confirmer.Unconfirmed;
+import dev.stele.server.port.Vote;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -42,6 +43,7 @@ final class Bench implements LeaseEffects, LeaseNotes, LeaseSource {
   final List<LeaseSource.Holding> stored = new ArrayList<>();
   final Deque<Proposed> proposed = new ArrayDeque<>();
   final Deque<Consumer<Confirmation>> asked = new ArrayDeque<>();
+  final Deque<Consumer<Confirmation>> votes = new ArrayDeque<>();
   final List<String> notes = new ArrayList<>();
   final Map<String, Long> boundFacts = new HashMap<>();
   long storedRevision = 100;
@@ -122,7 +124,11 @@ final class Bench implements LeaseEffects, LeaseNotes, LeaseSource {
   }
 
   PendingRenewal renew(LeaseRef lease, long deadlineMillis) {
-    PendingRenewal renewal = new PendingRenewal(lease, ticker.in(deadlineMillis));
+    return renew(lease, Optional.empty(), deadlineMillis);
+  }
+
+  PendingRenewal renew(LeaseRef lease, Optional<Vote> vote, long deadlineMillis) {
+    PendingRenewal renewal = new PendingRenewal(lease, vote, ticker.in(deadlineMillis));
     lessor.renew(renewal);
     return renewal;
   }
@@ -182,6 +188,11 @@ final class Bench implements LeaseEffects, LeaseNotes, LeaseSource {
   @Override
   public void confirm(long deadlineNanos, Consumer<Confirmation> outcome) {
     asked.add(outcome);
+  }
+
+  @Override
+  public void confirmByVote(Vote vote, long deadlineNanos, Consumer<Confirmation> outcome) {
+    votes.add(outcome);
   }
 
   @Override

@@ -11,8 +11,11 @@ import dev.stele.server.lease.Renewal.Lost;
 import dev.stele.server.lease.Renewal.NotConfirmed;
 import dev.stele.server.lease.Renewal.Renewed;
 import dev.stele.server.port.Leadership.Confirmer.Leads;
+import dev.stele.server.port.Leadership.Confirmer.Unconfirmed;
+import dev.stele.server.port.Vote;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -58,6 +61,55 @@ final class LessorTest {
     assertThat(renewal).isNotDone();
     bench.confirm();
     assertThat(renewal).isCompletedWithValue(new Renewed(TTL));
+  }
+
+  private PendingRenewal forwarded(long deadlineMillis) {
+    PendingRenewal renewal =
+        bench.renew(lease, Optional.of(new Vote("n2", bench.term, "h")), deadlineMillis);
+    bench.tick();
+    return renewal;
+  }
+
+  @Test
+  void voteConfirmsOnlyTheRenewalThatCarriedIt() {
+    PendingRenewal direct = bench.renew(lease);
+    PendingRenewal forwarded = forwarded(5_000);
+    bench.votes.remove().accept(new Leads(bench.term));
+    assertThat(forwarded).isCompletedWithValue(new Renewed(TTL));
+    assertThat(direct).isNotDone();
+  }
+
+  @Test
+  void renewalWhoseVoteDoesNotSufficeGetsQuorumCheck() {
+    PendingRenewal renewal = forwarded(5_000);
+    assertThat(bench.asked).isEmpty();
+    bench.votes.remove().accept(new Unconfirmed(Reason.NO_QUORUM, ""));
+    bench.tick();
+    assertThat(renewal).isNotDone();
+    bench.confirm();
+    assertThat(renewal).isCompletedWithValue(new Renewed(TTL));
+  }
+
+  @Test
+  void expiryDoesNotOvertakeRenewalWhoseVoteIsBeingChecked() {
+    bench.pass(TTL - Bench.SCAN_MILLIS);
+    PendingRenewal renewal = forwarded(5_000);
+    bench.pass(2 * Bench.SCAN_MILLIS);
+    bench.confirm();
+    assertThat(bench.proposed).isEmpty();
+    assertThat(renewal).isCompletedWithValue(new Renewed(TTL));
+  }
+
+  @Test
+  void renewalWhoseVoteIsBeingCheckedTimesOutOrEndsWithTheLeadership() {
+    PendingRenewal late = forwarded(100);
+    PendingRenewal open = forwarded(5_000);
+    bench.pass(200);
+    assertThat(late).isDone();
+    assertThat(reason(late)).isEqualTo(Reason.NO_QUORUM);
+    bench.lessor.close();
+    assertThat(open).isDone();
+    assertThat(reason(open)).isEqualTo(Reason.NOT_LEADER);
   }
 
   @Test

@@ -6,6 +6,8 @@ enum Mutant {
   NONE,
   /** A renewal is acknowledged without a confirmation of the leadership. */
   RENEWAL_IS_NOT_CONFIRMED,
+  /** A follower forwards a renewal with a term that it read before. */
+  VOTE_PRECEDES_THE_RENEWAL,
   /** A lease can be renewed after its end was proposed. */
   RENEWED_WHILE_CLOSING,
   /** Time counts while the node is paused. */

@@ -8,6 +8,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.SimLog.Entry;
 import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Vote;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,6 +61,11 @@ final class SimCluster {
   /** Whether {@code node} is the leader of the latest term, and ready. */
   boolean isLed(SimNode node) {
     return leader == node && node.term() == term && node.isReady();
+  }
+
+  /** The vote of a follower that forwards a renewal now. It has taken part in the last election. */
+  Vote vote() {
+    return new Vote("follower", mutant == Mutant.VOTE_PRECEDES_THE_RENEWAL ? term - 1 : term, "");
   }
 
   /** Whether the leader can do its whole work. */

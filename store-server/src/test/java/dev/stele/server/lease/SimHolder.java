@@ -10,6 +10,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
+import dev.stele.server.port.Vote;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -163,16 +164,18 @@ final class SimHolder {
     long sent = world.nowNanos();
     LeaseRef renewed = ref();
     SimNode node = target;
-    Runnable arrival = () -> node.receive(() -> arrive(node, renewed, sent, sentOwn));
+    Optional<Vote> vote = world.oneIn(2) ? Optional.empty() : Optional.of(cluster.vote());
+    Runnable arrival = () -> node.receive(() -> arrive(node, renewed, vote, sent, sentOwn));
     message(arrival);
     if (world.oneIn(15)) {
       message(arrival);
     }
   }
 
-  private void arrive(SimNode node, LeaseRef renewed, long sent, long sentOwn) {
+  private void arrive(
+      SimNode node, LeaseRef renewed, Optional<Vote> vote, long sent, long sentOwn) {
     long deadline = node.deadlineNanos(RENEWAL_MILLIS * World.MILLI);
-    SimRenewal renewal = new SimRenewal(renewed, deadline, sent, world.nowNanos());
+    SimRenewal renewal = new SimRenewal(renewed, vote, deadline, sent, world.nowNanos());
     var unused =
         renewal.whenComplete((answer, failure) -> message(() -> renewed(renewed, sentOwn, answer)));
     node.renew(renewal);

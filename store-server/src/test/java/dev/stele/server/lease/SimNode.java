@@ -13,6 +13,7 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.Leadership.Confirmer.Leads;
 import dev.stele.server.port.Leadership.Confirmer.Unconfirmed;
+import dev.stele.server.port.Vote;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -67,6 +68,7 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
   private boolean awake;
   private long timer;
   private int applied;
+  private int committed;
   private long appliedNanos;
   private long pausedNanos;
   private long pausedSinceNanos;
@@ -207,6 +209,7 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
   void ready(int entries) {
     ready = true;
     applied = entries;
+    committed = entries;
     world.within(0, 50, this::wake);
   }
 
@@ -322,6 +325,7 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
   /** The entry at {@code index} was committed and arrives here a moment later. */
   void apply(int index) {
     Entry entry = cluster.log.entry(index);
+    committed = index + 1;
     int most = world.oneIn(20) ? 80 : 3;
     appliedNanos = Math.max(appliedNanos, world.nowNanos() + world.between(0, most));
     world.in(
@@ -443,13 +447,26 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
     world.within(1, 20, () -> receive(() -> ask(round, deadlineNanos, outcome)));
   }
 
+  @Override
+  public void confirmByVote(Vote vote, long deadlineNanos, Consumer<Confirmation> outcome) {
+    Round round = new Round(turnNanos, false);
+    // Sometimes the follower is a learner.
+    if (leads && ready && vote.term() == term && !world.oneIn(5)) {
+      Confirmation yes = new Leads(term);
+      int index = committed;
+      world.within(0, 5, () -> receive(() -> answer(round, index, yes, outcome)));
+    } else {
+      post(() -> announce(round, new Unconfirmed(Reason.NO_QUORUM, ""), outcome));
+    }
+  }
+
   private void ask(Round round, long deadlineNanos, Consumer<Confirmation> outcome) {
     if (!leads) {
       post(() -> announce(round, new Unconfirmed(Reason.NOT_LEADER, ""), outcome));
     } else if (isReachable() && cluster.isLed(this)) {
       Confirmation yes = new Leads(term);
-      int committed = cluster.log.size();
-      world.within(1, 20, () -> receive(() -> answer(round, committed, yes, outcome)));
+      int index = cluster.log.size();
+      world.within(1, 20, () -> receive(() -> answer(round, index, yes, outcome)));
     } else if (ticks() - deadlineNanos >= 0) {
       post(() -> announce(round, new Unconfirmed(Reason.NO_QUORUM, ""), outcome));
     } else {

@@ -2,6 +2,8 @@
 package dev.stele.server.lease;
 
 import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.port.Vote;
+import java.util.Optional;
 
 /** A renewal with its true times, which the node does not know. */
 final class SimRenewal extends PendingRenewal {
@@ -14,8 +16,9 @@ final class SimRenewal extends PendingRenewal {
   /**
    * @param sentNanos and {@code arrivedNanos}: by the true time
    */
-  SimRenewal(LeaseRef lease, long deadlineNanos, long sentNanos, long arrivedNanos) {
-    super(lease, deadlineNanos);
+  SimRenewal(
+      LeaseRef lease, Optional<Vote> vote, long deadlineNanos, long sentNanos, long arrivedNanos) {
+    super(lease, vote, deadlineNanos);
     this.sentNanos = sentNanos;
     this.arrivedNanos = arrivedNanos;
   }

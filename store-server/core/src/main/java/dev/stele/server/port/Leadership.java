@@ -91,6 +91,15 @@ public interface Leadership {
      */
     CompletableFuture<Confirmation> confirm(long deadlineNanos);
 
+    /**
+     * Confirms without asking any node, if this node and the voter are a quorum. {@link Leads} then
+     * refers to the moment of the vote instead of this call.
+     */
+    default CompletableFuture<Confirmation> confirmByVote(Vote vote, long deadlineNanos) {
+      return CompletableFuture.completedFuture(
+          new Unconfirmed(Reason.NO_QUORUM, "the vote does not complete a quorum"));
+    }
+
     /** The outcome of a round. */
     sealed interface Confirmation {}
 

@@ -21,6 +21,16 @@ public interface PeerQueries {
    */
   CompletableFuture<IndexAnswer> confirmedIndex(long deadlineNanos);
 
+  /** The same for a caller that has sent its vote. Needs no round if that vote suffices. */
+  default CompletableFuture<IndexAnswer> confirmedIndex(Vote vote, long deadlineNanos) {
+    return confirmedIndex(deadlineNanos);
+  }
+
+  /** This node's vote at this moment. Empty if it takes no part in Raft. */
+  default Optional<Vote> vote() {
+    return Optional.empty();
+  }
+
   /**
    * The hash of this node's state at the log index {@code index}, once that is applied. The future
    * always completes, and never exceptionally.

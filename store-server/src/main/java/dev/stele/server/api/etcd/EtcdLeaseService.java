@@ -192,6 +192,7 @@ public final class EtcdLeaseService {
 
   /** Renews one lease. The TTL of the response is 0 if there is none. */
   CompletableFuture<CallResult<LeaseKeepAliveResponse>> keepAlive(Call call, long id) {
+    call.forwardWithVoteOf(context.peerQueries());
     return EtcdLeader.then(
         renewals.call(call, LeaseKeepAliveRequest.newBuilder().setID(id).build()),
         renewed ->
@@ -231,7 +232,10 @@ public final class EtcdLeaseService {
   }
 
   private CompletableFuture<CallResult<LeaseKeepAliveResponse>> renew(Call call, LeaseRef lease) {
-    return context.leases().renew(lease, call.deadlineNanos()).thenApply(EtcdLeaseService::renewed);
+    return context
+        .leases()
+        .renew(lease, call.source().vote(), call.deadlineNanos())
+        .thenApply(EtcdLeaseService::renewed);
   }
 
   private static CallResult<LeaseKeepAliveResponse> renewed(Renewal renewal) {

@@ -267,7 +267,9 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
         return;
       }
       CompletableFuture<Renewal> outcome =
-          batch.local ? context.leases().renew(lease, deadlineNanos) : relay.renew(lease);
+          batch.local
+              ? context.leases().renew(lease, source.vote(), deadlineNanos)
+              : relay.renew(lease);
       CompletableFuture<Renewal> unused =
           outcome.whenComplete((renewal, thrown) -> done(batch, lease, renewal, thrown));
     }

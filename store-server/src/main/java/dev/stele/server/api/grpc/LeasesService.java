@@ -142,6 +142,7 @@ public final class LeasesService {
       Call call, RenewLeaseRequest request) {
     headers.checkRead(request.getHeader());
     LeaseRef lease = LeaseParser.renew(request);
+    call.forwardWithVoteOf(requests.context().peerQueries());
     return requests.atLeader(call, Repeat.READ, () -> renew(call, lease));
   }
 
@@ -149,7 +150,9 @@ public final class LeasesService {
     ReadExecutor.SnapshotStep<RenewLeaseResponse> step =
         snapshot -> {
           reads.rights().requireRenewal(snapshot, call, lease);
-          return leases.renew(lease, call.deadlineNanos()).thenApply(this::renewalAnswer);
+          return leases
+              .renew(lease, call.source().vote(), call.deadlineNanos())
+              .thenApply(this::renewalAnswer);
         };
     try (StateStore.Snapshot snapshot = requests.context().store().snapshot()) {
       return step.begin(snapshot);

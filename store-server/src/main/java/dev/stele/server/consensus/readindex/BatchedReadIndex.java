@@ -10,15 +10,17 @@ import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.ReadIndex.Admission;
 import dev.stele.server.port.ReadIndex.Denied;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.port.Vote;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Confirms linearizable reads at any node. All waiting reads share one ReadIndex request to the
  * leader, which returns a confirmed index r. If this node is the leader, it runs a quorum check
- * instead. The reads then wait until this node has applied r. One request is in flight at a time;
- * reads that arrive meanwhile share the next one.
+ * instead. The reads then wait until this node has applied r. Reads that arrive meanwhile share the
+ * next request. Each request carries this node's {@link Vote}, which may save the quorum check.
  *
  * <p>While there is no leader, or it does not respond, the request is retried until the reads'
  * deadlines. So an election delays a read but does not fail it. Any thread; the futures complete on
@@ -39,6 +41,7 @@ public final class BatchedReadIndex implements ReadIndex {
 
   private final String memberId;
   private final RaftView raft;
+  private final Supplier<Optional<Vote>> ownVote;
   private final LeaderQueries self;
   private final LeaderQueries others;
   private final AppliedIndex applied;
@@ -59,7 +62,8 @@ public final class BatchedReadIndex implements ReadIndex {
     this(
         memberId,
         raft,
-        (unused, deadlineNanos) -> rounds.confirm(deadlineNanos),
+        rounds::vote,
+        (self, noVote, deadlineNanos) -> rounds.confirm(deadlineNanos),
         leader,
         applied,
         ticker,
@@ -72,6 +76,7 @@ public final class BatchedReadIndex implements ReadIndex {
   public BatchedReadIndex(
       String memberId,
       RaftView raft,
+      Supplier<Optional<Vote>> ownVote,
       LeaderQueries self,
       LeaderQueries others,
       AppliedIndex applied,
@@ -79,6 +84,7 @@ public final class BatchedReadIndex implements ReadIndex {
       DeadlineSweeper sweeper) {
     this.memberId = memberId;
     this.raft = raft;
+    this.ownVote = ownVote;
     this.self = self;
     this.others = others;
     this.applied = applied;
@@ -123,7 +129,7 @@ public final class BatchedReadIndex implements ReadIndex {
   public void end() {
     ended = true;
     applied.end();
-    queries.failCurrent();
+    queries.failAllBut(null);
   }
 
   private void ask(RequestCoalescer<Admission>.Batch batch) {
@@ -132,24 +138,32 @@ public final class BatchedReadIndex implements ReadIndex {
       return;
     }
     Optional<String> leader = raft.leader();
+    if (leader.isPresent() && !leader.equals(asked)) {
+      // The sweep would no longer notice that those went to another node.
+      queries.failAllBut(batch);
+    }
     asked = leader;
     if (leader.isEmpty()) {
       failed(batch, "no leader is known");
       return;
     }
     LeaderQueries target = leader.get().equals(memberId) ? self : others;
+    Optional<Vote> vote = Optional.empty();
     if (!leader.get().equals(memberId)) {
+      // Only now, when no read can join the batch any more.
+      vote = ownVote.get();
       // The leader then brings this node up to date during the quorum check, and not after it.
       applied.expectWait();
     }
     CompletableFuture<Void> unused =
         target
-            .confirmedIndex(leader.get(), batch.begunNanos() + ANSWER_TIMEOUT_NANOS)
+            .confirmedIndex(leader.get(), vote, batch.begunNanos() + ANSWER_TIMEOUT_NANOS)
             .thenAccept(answer -> answered(batch, answer));
   }
 
   private void answered(RequestCoalescer<Admission>.Batch batch, IndexAnswer answer) {
     if (answer instanceof ConfirmedIndex confirmed) {
+      batch.measure();
       if (confirmed.index() <= applied.position().index() || !deniedAsUnwell(batch)) {
         applied.awaitIndex(confirmed.index(), batch.answered());
       }
@@ -182,7 +196,7 @@ public final class BatchedReadIndex implements ReadIndex {
     }
     if (leader.isPresent() && !leader.equals(asked)) {
       // The node that was asked no longer leads, and may never answer.
-      queries.failCurrent();
+      queries.failAllBut(null);
     }
     return queries.sweep(nowNanos);
   }
@@ -195,11 +209,13 @@ public final class BatchedReadIndex implements ReadIndex {
   @FunctionalInterface
   public interface LeaderQueries {
     /**
-     * Asks {@code leader} for an index confirmed by a quorum check that started after this call;
-     * never blocks. The future never completes exceptionally, and may never complete at all.
+     * Asks {@code leader} for an index confirmed by a quorum check that started after this call, or
+     * by {@code vote}; never blocks. The future never completes exceptionally, and may never
+     * complete at all.
      *
      * @param deadlineNanos on the node's ticker
      */
-    CompletableFuture<IndexAnswer> confirmedIndex(String leader, long deadlineNanos);
+    CompletableFuture<IndexAnswer> confirmedIndex(
+        String leader, Optional<Vote> vote, long deadlineNanos);
   }
 }

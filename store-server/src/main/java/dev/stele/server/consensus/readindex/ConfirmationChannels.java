@@ -26,6 +26,7 @@ import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
 import dev.stele.server.port.RaftIds;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.port.Vote;
 import io.grpc.ClientInterceptor;
 import io.grpc.ConnectivityState;
 import io.grpc.Context;
@@ -152,7 +153,8 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   }
 
   @Override
-  public CompletableFuture<IndexAnswer> confirmedIndex(String leader, long deadlineNanos) {
+  public CompletableFuture<IndexAnswer> confirmedIndex(
+      String leader, Optional<Vote> vote, long deadlineNanos) {
     PeerLink link = link(leader);
     if (link == null) {
       return CompletableFuture.completedFuture(
@@ -162,8 +164,13 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
     ConfirmedIndexRequest request =
         ConfirmedIndexRequest.newBuilder().setGroupId(groupId).setFrom(identity.memberId()).build();
     return link.<ConfirmedIndexResponse>call(
-            deadlineNanos, (peer, observer) -> peer.confirmedIndex(request, observer))
+            deadlineNanos,
+            (peer, observer) -> withVote(peer, vote).confirmedIndex(request, observer))
         .handle((answer, failure) -> indexAnswer(leader, answer, failure));
+  }
+
+  private static PeerStub withVote(PeerStub peer, Optional<Vote> vote) {
+    return vote.map(PeerHeaders::vote).map(peer::withInterceptors).orElse(peer);
   }
 
   /** Calls a node of the cluster. The future fails if there is no response by the deadline. */

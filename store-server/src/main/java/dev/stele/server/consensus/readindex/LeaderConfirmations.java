@@ -7,6 +7,7 @@ import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
 import dev.stele.server.port.ReadIndex.Admission;
 import dev.stele.server.port.ReadIndex.Denied;
+import dev.stele.server.port.Vote;
 import java.util.concurrent.CompletableFuture;
 
 /** Confirms this node's leadership with the same quorum checks that confirm reads. Any thread. */
@@ -22,6 +23,14 @@ public final class LeaderConfirmations implements Confirmer {
   @Override
   public CompletableFuture<Confirmation> confirm(long deadlineNanos) {
     return rounds.confirm(deadlineNanos).thenCompose(answer -> onceApplied(answer, deadlineNanos));
+  }
+
+  @Override
+  public CompletableFuture<Confirmation> confirmByVote(Vote vote, long deadlineNanos) {
+    return rounds
+        .confirmByVote(vote)
+        .map(index -> onceApplied(index, deadlineNanos))
+        .orElseGet(() -> Confirmer.super.confirmByVote(vote, deadlineNanos));
   }
 
   private CompletableFuture<Confirmation> onceApplied(IndexAnswer answer, long deadlineNanos) {

@@ -4,31 +4,35 @@ package dev.stele.server.consensus.readindex;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.readindex.RaftView.Voters;
 import dev.stele.server.consensus.readindex.TermQueries.TermAnswer;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.port.Vote;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Confirms that this node is still the leader. A round (quorum check) asks the other voters for
  * their terms until a quorum has responded with this node's term. A round serves all callers that
- * were waiting when it started. One round is in flight at a time, and callers that arrive meanwhile
- * share the next one. {@link LeadershipConfirmer.RoundRule} proves why a round's result can be
- * trusted.
+ * were waiting when it started. Callers that arrive meanwhile share the next one. A follower's
+ * request needs no round if its {@link Vote} completes a quorum. {@link
+ * LeadershipConfirmer.RoundRule} proves why both results can be trusted.
  *
- * <p>Safety does not depend on a clock, which is only used to end a round. If a round has no quorum
- * within {@link #ROUND_TIMEOUT_MILLIS}, the next one starts. Its callers wait for that next round,
- * or for a late quorum in their own, until their deadlines. Any thread.
+ * <p>Safety does not depend on a clock, which is only used to start and end rounds. If a round has
+ * no quorum within {@link #ROUND_TIMEOUT_MILLIS}, the next one starts. Its callers wait for that
+ * next round, or for a late quorum in their own, until their deadlines. Any thread.
  */
 public final class LeadershipConfirmer {
   /** The most callers that may wait for a round. */
@@ -46,6 +50,7 @@ public final class LeadershipConfirmer {
   private final String memberId;
   private final String groupId;
   private final RaftView raft;
+  private final Supplier<Optional<ClusterIdentity>> history;
   private final TermQueries peers;
   private final Ticker ticker;
   private final RoundRule rule;
@@ -54,21 +59,26 @@ public final class LeadershipConfirmer {
   private final Timer deposed;
   private final Timer failed;
 
+  /**
+   * @param history of this node's data; empty while that is unknown, or the node must not vote
+   */
   public LeadershipConfirmer(
       String memberId,
       String groupId,
       RaftView raft,
+      Supplier<Optional<ClusterIdentity>> history,
       TermQueries peers,
       Ticker ticker,
       DeadlineSweeper sweeper,
       MeterRegistry meters) {
-    this(memberId, groupId, raft, peers, ticker, sweeper, meters, RoundRule.STANDARD);
+    this(memberId, groupId, raft, history, peers, ticker, sweeper, meters, RoundRule.STANDARD);
   }
 
   LeadershipConfirmer(
       String memberId,
       String groupId,
       RaftView raft,
+      Supplier<Optional<ClusterIdentity>> history,
       TermQueries peers,
       Ticker ticker,
       DeadlineSweeper sweeper,
@@ -77,6 +87,7 @@ public final class LeadershipConfirmer {
     this.memberId = memberId;
     this.groupId = groupId;
     this.raft = raft;
+    this.history = history;
     this.peers = peers;
     this.ticker = ticker;
     this.rule = rule;
@@ -103,6 +114,42 @@ public final class LeadershipConfirmer {
                 CompletableFuture.completedFuture(
                     new NotConfirmed(
                         Reason.OVERLOADED, "too many requests are waiting for a quorum check")));
+  }
+
+  /** This node's vote at this moment, for a request to the leader. */
+  public Optional<Vote> vote() {
+    return history
+        .get()
+        .map(
+            own ->
+                new Vote(
+                    memberId, raft.term(), groupId + '/' + own.clusterId() + '/' + own.epoch()));
+  }
+
+  /**
+   * Like {@link #confirm(long)}, for the writes that were acknowledged before {@code vote} was
+   * cast. Runs no round if the vote suffices.
+   */
+  public CompletableFuture<IndexAnswer> confirm(Vote vote, long deadlineNanos) {
+    return confirmByVote(vote)
+        .map(CompletableFuture::<IndexAnswer>completedFuture)
+        .orElseGet(() -> confirm(deadlineNanos));
+  }
+
+  /**
+   * An index that includes every write acknowledged before {@code vote} was cast; empty unless this
+   * node and the voter are a quorum. It serves only the request that carried the vote: other
+   * callers may have arrived after the vote was cast.
+   */
+  Optional<ConfirmedIndex> confirmByVote(Vote vote) {
+    RoundRule.Start start = rule.start(raft);
+    if (!start.ready() || !rule.carriedByVote(start, memberId, vote)) {
+      return Optional.empty();
+    }
+    // Reads the term again, as the end of a round does.
+    return vote()
+        .filter(own -> own.term() == start.term() && own.history().equals(vote.history()))
+        .map(own -> new ConfirmedIndex(start.term(), start.index()));
   }
 
   private void begin(RequestCoalescer<IndexAnswer>.Batch batch) {
@@ -158,6 +205,7 @@ public final class LeadershipConfirmer {
       return;
     }
     confirmed.record(nanos, TimeUnit.NANOSECONDS);
+    batch.measure();
     batch.answered(new ConfirmedIndex(start.term(), start.index()));
   }
 
@@ -272,6 +320,28 @@ public final class LeadershipConfirmer {
    *       that earlier leaders committed; what it acknowledged itself it knows anyhow.
    *   <li>r was noted after that, and what is known to be committed never shrinks.
    * </ul>
+   *
+   * <p><b>Overlapping rounds</b> share nothing: each has its own callers, notes and responses.
+   *
+   * <p><b>A follower's vote.</b> The first step only needs each member of a majority to have had
+   * the term T at some moment after t0. It does not matter who spoke first. So let t0 be the moment
+   * at which a follower closed its batch. It reads its term after that, and the leader notes (T,
+   * ready, r, voters) later still. If the follower's term is T and the two are a majority, all
+   * three steps hold for that batch, however long the request was delayed.
+   *
+   * <ul>
+   *   <li>The voters may have changed since t0, and need not be committed. Take the lowest term
+   *       above T that had a leader before t0. That leader's log has everything that is ever
+   *       committed in T, which includes the configuration before the noted one: a change starts
+   *       only when the previous one is committed. It has nothing that T's leader appended after
+   *       t0. So it was elected under the noted configuration or the one before, and their
+   *       majorities share a voter. The term is read again at the end, so the noted voters are
+   *       those of T.
+   *   <li>The follower's term need not be durable. A vote in an election is durable before it is
+   *       sent, so a node that helped to elect a later leader never has the term T again.
+   *   <li>Only the leader's configuration says who counts. It lists no learner or relay, and names
+   *       the incarnation of each voter. A node of another history does not count either.
+   * </ul>
    */
   interface RoundRule {
     /** The production rule. Other rules are mutants, which tests must catch. */
@@ -307,6 +377,13 @@ public final class LeadershipConfirmer {
     default boolean carried(Voters voters, Set<String> yes) {
       return majority(voters.current(), yes)
           && (voters.previous().isEmpty() || majority(voters.previous(), yes));
+    }
+
+    /** Whether the leader {@code self} and the sender of {@code vote} are a quorum in one term. */
+    default boolean carriedByVote(Start start, String self, Vote vote) {
+      Voters voters = start.voters();
+      Set<String> both = Set.copyOf(List.of(self, vote.voter()));
+      return vote.term() == start.term() && carried(voters, both);
     }
 
     /** Whether more than half of {@code voters} are among {@code yes}. */

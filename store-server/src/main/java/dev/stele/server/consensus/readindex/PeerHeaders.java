@@ -3,6 +3,7 @@ package dev.stele.server.consensus.readindex;
 
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.Vote;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -28,6 +29,10 @@ public final class PeerHeaders {
    */
   static ClientInterceptor challenge(String challenge) {
     return new Adding(() -> Map.of(Introduction.CHALLENGE_HEADER, challenge));
+  }
+
+  static ClientInterceptor vote(Vote vote) {
+    return new Adding(() -> Map.of(Vote.HEADER, vote.text()));
   }
 
   /** The headers may change while the interceptor is in use. */

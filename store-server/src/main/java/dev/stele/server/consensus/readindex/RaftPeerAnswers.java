@@ -4,6 +4,7 @@ package dev.stele.server.consensus.readindex;
 import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
+import dev.stele.server.port.Vote;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
@@ -45,6 +46,16 @@ public final class RaftPeerAnswers implements PeerQueries {
   @Override
   public CompletableFuture<IndexAnswer> confirmedIndex(long deadlineNanos) {
     return rounds.confirm(deadlineNanos);
+  }
+
+  @Override
+  public CompletableFuture<IndexAnswer> confirmedIndex(Vote vote, long deadlineNanos) {
+    return rounds.confirm(vote, deadlineNanos);
+  }
+
+  @Override
+  public Optional<Vote> vote() {
+    return rounds.vote();
   }
 
   @Override

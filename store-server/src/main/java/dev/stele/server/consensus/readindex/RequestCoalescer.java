@@ -10,11 +10,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Coalesces callers that make the same request. One batch is in flight while the next one fills.
+ * Coalesces callers that make the same request. On a fast link, one batch is in flight while the
+ * next one fills. On a slow link that would double the latency, so the next batch starts after a
+ * fraction of the round trip. Time only decides when a batch starts, never whom it serves.
  *
  * <p>A batch contains exactly the callers that arrived before its request was sent. Later callers
  * wait for the next batch, because the response to an earlier request says nothing about what
@@ -29,7 +31,20 @@ final class RequestCoalescer<T> {
   /** The delay after a failed batch, so that the request is not retried in a tight loop. */
   static final long RETRY_MILLIS = 20;
 
+  /** Batches overlap only if a round trip takes at least this long. */
+  static final long SLOW_LINK_MILLIS = 4;
+
+  /** The most batches that start within one round trip. */
+  static final int PER_ROUND_TRIP = 16;
+
+  /** Leaves room for responses that take twice the shortest round trip. */
+  static final int MAX_IN_FLIGHT = 2 * PER_ROUND_TRIP;
+
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
+  private static final long SLOW_LINK_NANOS = TimeUnit.MILLISECONDS.toNanos(SLOW_LINK_MILLIS);
+
+  /** Bounds the CPU time that overlapping batches cost. */
+  private static final long MIN_GAP_NANOS = SLOW_LINK_NANOS / 2;
 
   private final Requester<T> requester;
   private final Supplier<T> lateAnswer;
@@ -39,9 +54,15 @@ final class RequestCoalescer<T> {
 
   private final ConcurrentLinkedQueue<Waiting<T>> queue = new ConcurrentLinkedQueue<>();
   private final AtomicInteger waiting = new AtomicInteger();
-  private final AtomicReference<Batch> current = new AtomicReference<>();
-  private volatile boolean resting;
-  private volatile long restEndNanos;
+
+  /** Oldest first. Its monitor guards the fields below, and is never held during a callback. */
+  private final List<Batch> inFlight = new ArrayList<>();
+
+  private final RoundTripEstimate roundTrip = new RoundTripEstimate();
+  private long lastBegunNanos;
+  private boolean timerSet;
+  private boolean resting;
+  private long restEndNanos;
 
   /**
    * @param lateAnswer the response for callers whose deadlines have passed
@@ -81,7 +102,7 @@ final class RequestCoalescer<T> {
     Waiting<T> one = new Waiting<>(deadlineNanos);
     queue.add(one);
     sweeper.arm();
-    askIfIdle();
+    askIfDue();
     return Optional.of(one);
   }
 
@@ -94,45 +115,73 @@ final class RequestCoalescer<T> {
     if (!queue.isEmpty()) {
       timeOut(queue.stream().filter(one -> one.isLate(nowNanos) && !one.isDone()).toList());
     }
-    Batch batch = current.get();
-    if (batch != null && batch.started) {
+    for (Batch batch : batchesInFlight()) {
       batch.timeOut(nowNanos);
       if (nowNanos - batch.begunNanos >= timeoutNanos) {
         batch.timedOut = true;
         batch.failed();
       }
     }
-    if (resting && nowNanos - restEndNanos >= 0) {
-      resting = false;
+    synchronized (inFlight) {
+      resting &= nowNanos - restEndNanos < 0;
     }
-    askIfIdle();
+    askIfDue();
     return waiting.get() > 0;
   }
 
-  /** Makes the present batch fail, if there is one. */
-  void failCurrent() {
-    Batch batch = current.get();
-    if (batch != null && batch.started) {
-      batch.failed();
+  /** Fails the batches in flight, except for {@code kept}. */
+  void failAllBut(@Nullable Batch kept) {
+    for (Batch batch : batchesInFlight()) {
+      if (batch != kept) {
+        batch.failed();
+      }
     }
   }
 
-  private void askIfIdle() {
-    while (!resting && !queue.isEmpty()) {
-      Batch batch = new Batch();
-      if (!current.compareAndSet(null, batch)) {
-        return;
-      }
-      batch.collect();
-      if (batch.requests.isEmpty()) {
-        current.compareAndSet(batch, null);
-        continue;
-      }
-      requester.ask(batch);
-      if (current.get() == batch) {
-        return;
-      }
+  private List<Batch> batchesInFlight() {
+    synchronized (inFlight) {
+      return List.copyOf(inFlight);
     }
+  }
+
+  private void askIfDue() {
+    for (Batch batch = nextBatch(); batch != null; batch = nextBatch()) {
+      requester.ask(batch);
+    }
+  }
+
+  private @Nullable Batch nextBatch() {
+    if (queue.isEmpty()) {
+      return null;
+    }
+    synchronized (inFlight) {
+      if (resting || !(inFlight.isEmpty() || mayOverlap())) {
+        return null;
+      }
+      Batch batch = new Batch();
+      if (batch.requests.isEmpty()) {
+        return null;
+      }
+      inFlight.add(batch);
+      lastBegunNanos = batch.begunNanos;
+      timerSet = false;
+      return batch;
+    }
+  }
+
+  /** Whether a batch may start beside those in flight. Sets a timer if it is only too early. */
+  private boolean mayOverlap() {
+    long nanos = roundTrip.nanos();
+    if (nanos < SLOW_LINK_NANOS || inFlight.size() >= MAX_IN_FLIGHT) {
+      return false;
+    }
+    long gap = Math.max(MIN_GAP_NANOS, nanos / PER_ROUND_TRIP);
+    long early = lastBegunNanos + gap - ticker.nanos();
+    if (early > 0 && !timerSet) {
+      timerSet = true;
+      sweeper.after(early, this::askIfDue);
+    }
+    return early <= 0;
   }
 
   private void timeOut(List<Waiting<T>> late) {
@@ -144,23 +193,19 @@ final class RequestCoalescer<T> {
 
   /** One request and the callers waiting for its response. */
   final class Batch {
-    private List<Waiting<T>> requests = List.of();
-    private long begunNanos;
+    private final List<Waiting<T>> requests = new ArrayList<>();
+    private final long begunNanos;
     private long earliestDeadlineNanos;
-
-    /** Set last: a thread that sees it as true also sees the fields above. */
-    private volatile boolean started;
-
+    private volatile boolean open = true;
     private volatile boolean timedOut;
 
     /**
      * Takes all waiting callers. This happens before the first step of the request, and no caller
      * joins afterwards.
      */
-    private void collect() {
+    private Batch() {
       begunNanos = ticker.nanos();
       earliestDeadlineNanos = begunNanos + Long.MAX_VALUE / 2;
-      requests = new ArrayList<>();
       int gone = 0;
       for (Waiting<T> one = queue.poll(); one != null; one = queue.poll()) {
         if (one.isDone()) {
@@ -173,7 +218,6 @@ final class RequestCoalescer<T> {
         }
       }
       waiting.addAndGet(-gone);
-      started = true;
     }
 
     long begunNanos() {
@@ -182,7 +226,23 @@ final class RequestCoalescer<T> {
 
     /** Whether the batch has not ended yet. */
     boolean isOpen() {
-      return current.get() == this;
+      return open;
+    }
+
+    /** Returns whether this call has ended the batch. */
+    private boolean end() {
+      synchronized (inFlight) {
+        open = false;
+        return inFlight.remove(this);
+      }
+    }
+
+    /** Records that the request has succeeded. Failures say nothing about the link. */
+    void measure() {
+      long now = ticker.nanos();
+      synchronized (inFlight) {
+        roundTrip.add(begunNanos, now);
+      }
     }
 
     /** Whether the batch ended only by timeout, so that a response is still useful. */
@@ -197,13 +257,13 @@ final class RequestCoalescer<T> {
 
     /** Ends it, and returns the callers who still wait; none if it has ended and is not overdue. */
     List<Waiting<T>> answered() {
-      if (!current.compareAndSet(this, null)) {
+      if (!end()) {
         // The callers are in a later batch by now, which counts them.
         return timedOut ? notDone() : List.of();
       }
       waiting.addAndGet(-requests.size());
       // Send the next request before processing the responses to this one.
-      askIfIdle();
+      askIfDue();
       return notDone();
     }
 
@@ -222,11 +282,13 @@ final class RequestCoalescer<T> {
      * delay.
      */
     void failed() {
-      if (!current.compareAndSet(this, null)) {
-        return;
+      synchronized (inFlight) {
+        if (!end()) {
+          return;
+        }
+        restEndNanos = ticker.nanos() + RETRY_NANOS;
+        resting = true;
       }
-      restEndNanos = ticker.nanos() + RETRY_NANOS;
-      resting = true;
       int gone = 0;
       for (Waiting<T> one : requests) {
         if (one.isDone()) {

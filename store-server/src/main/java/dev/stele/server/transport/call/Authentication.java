@@ -10,6 +10,8 @@ import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.RaftIds;
+import dev.stele.server.port.Vote;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.Connection;
@@ -168,7 +170,13 @@ public final class Authentication {
       revocations.closeIfDenied(call.connection());
       return refuse(Reason.FORBIDDEN, denied(id) + denial.get());
     }
-    call.source(ofPeer(call, id, node));
+    Source source = ofPeer(call, id, node);
+    call.source(
+        Optional.ofNullable(call.headers().get(Credentials.VOTE))
+            .flatMap(Vote::read)
+            .filter(vote -> RaftIds.node(vote.voter()).equals(id))
+            .map(source::voting)
+            .orElse(source));
     return PASSED;
   }
 

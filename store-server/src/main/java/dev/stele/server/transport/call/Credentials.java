@@ -5,6 +5,7 @@ import com.google.common.collect.ImmutableList;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.Vote;
 import dev.stele.tls.AccessToken;
 import io.grpc.Metadata;
 import java.util.Optional;
@@ -40,6 +41,9 @@ public final class Credentials {
   /** Marks a forwarded call that carries several writes. See {@link ForwardedBatch}. */
   static final Metadata.Key<String> BATCH = key("stele-batch");
 
+  /** The calling node's {@link Vote}. */
+  static final Metadata.Key<String> VOTE = key(Vote.HEADER);
+
   /** Asks a pipeline to report the progress of requests that arrive slowly. */
   public static final Metadata.Key<String> PROGRESS = key("stele-progress");
 
@@ -56,6 +60,7 @@ public final class Credentials {
           CALLER_KEY,
           PROTECTED,
           BATCH,
+          VOTE,
           PeerClient.TRACEPARENT,
           PROGRESS);
 

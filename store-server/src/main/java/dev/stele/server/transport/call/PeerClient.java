@@ -14,6 +14,7 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.port.TraceContext;
+import dev.stele.server.port.Vote;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
@@ -334,6 +335,7 @@ public final class PeerClient implements AutoCloseable {
     if (batch) {
       headers.put(Credentials.BATCH, "true");
     }
+    call.voteToForward().ifPresent(vote -> headers.put(Credentials.VOTE, vote.text()));
     call.request().order().ifPresent(order -> headers.put(InboundCall.ORDER, order));
     TraceContext trace = call.trace();
     if (trace != null) {
@@ -360,15 +362,21 @@ public final class PeerClient implements AutoCloseable {
     return done;
   }
 
-  /** Starts a stream of lease renewals to {@code leader}, under this node's identity. */
+  /**
+   * Starts a stream of lease renewals to {@code leader}, under this node's identity.
+   *
+   * @param vote counts for every request, so the caller must send none once its vote has changed
+   */
   public ClientCall<KeepAliveRequest, KeepAliveResponse> keepAlive(
-      NodeAddress leader, ClientCall.Listener<KeepAliveResponse> listener) {
+      NodeAddress leader, Optional<Vote> vote, ClientCall.Listener<KeepAliveResponse> listener) {
     reconnect(leader);
     ClientCall<KeepAliveRequest, KeepAliveResponse> call =
         connection(leader, Lane.SMALL)
             .channel()
             .newCall(LeasesGrpc.getKeepAliveMethod(), CallOptions.DEFAULT);
-    call.start(listener, Credentials.of(identity, leader.id()));
+    Metadata headers = Credentials.of(identity, leader.id());
+    vote.ifPresent(own -> headers.put(Credentials.VOTE, own.text()));
+    call.start(listener, headers);
     return call;
   }
 

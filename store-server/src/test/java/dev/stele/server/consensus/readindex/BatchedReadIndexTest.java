@@ -14,6 +14,7 @@ import dev.stele.server.port.PeerQueries.NotConfirmed;
 import dev.stele.server.port.ReadIndex.Admission;
 import dev.stele.server.port.ReadIndex.Admitted;
 import dev.stele.server.port.ReadIndex.Denied;
+import dev.stele.server.port.Vote;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,10 +39,12 @@ final class BatchedReadIndexTest {
           "n0",
           "g",
           raft,
+          () -> raft.history,
           (member, term, deadline) -> new CompletableFuture<>(),
           ticker,
           sweep,
           new SimpleMeterRegistry());
+  private final List<Optional<Vote>> votes = new ArrayList<>();
   private final List<String> asked = new ArrayList<>();
   private final List<CompletableFuture<IndexAnswer>> answers = new ArrayList<>();
   private final BatchedReadIndex reads =
@@ -49,7 +52,8 @@ final class BatchedReadIndexTest {
           "n0",
           raft,
           rounds,
-          (leader, deadline) -> {
+          (leader, vote, deadline) -> {
+            votes.add(vote);
             CompletableFuture<IndexAnswer> answer = new CompletableFuture<>();
             asked.add(leader);
             answers.add(answer);
@@ -58,6 +62,34 @@ final class BatchedReadIndexTest {
           applied,
           ticker,
           sweep);
+
+  @Test
+  void requestCarriesTheTermFromAfterItsLastRead() {
+    raft.leader = Optional.of("n1");
+    assertThat(List.of(read(), read())).noneMatch(CompletableFuture::isDone);
+    raft.term = 6;
+    answers.get(0).complete(new ConfirmedIndex(5, -1));
+    assertThat(votes).extracting(vote -> vote.orElseThrow().term()).containsExactly(5L, 6L);
+  }
+
+  @Test
+  void overlappingRequestToNewLeaderAbandonsThoseToTheOldOne() {
+    raft.leader = Optional.of("n1");
+    CompletableFuture<Admission> measured = read();
+    ticker.advanceMillis(60);
+    answers.get(0).complete(new ConfirmedIndex(5, -1));
+    assertThat(measured).isDone();
+    CompletableFuture<Admission> stranded = read();
+    ticker.advanceMillis(10);
+    raft.leader = Optional.of("n2");
+    assertThat(read()).isNotDone();
+    ticker.advanceMillis(RequestCoalescer.RETRY_MILLIS);
+    sweep.sweep();
+
+    assertThat(asked).containsExactly("n1", "n1", "n2", "n2");
+    answers.get(3).complete(new ConfirmedIndex(6, -1));
+    assertThat(stranded).isCompletedWithValue(new Admitted());
+  }
 
   @Test
   void aLeaderConfirmsByItselfAndWaitsUntilItHasApplied() {

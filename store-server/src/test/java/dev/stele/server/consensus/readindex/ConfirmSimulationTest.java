@@ -33,6 +33,7 @@ final class ConfirmSimulationTest {
   void anAdmittedReadNeverMissesAnAcknowledgedWrite() {
     long admitted = 0;
     long denied = 0;
+    long byVote = 0;
     long first = Seeds.of("confirm.seed");
     System.out.println("confirm schedules from seed " + first + " on: " + SCHEDULES);
     for (long seed = first; seed < first + SCHEDULES; seed++) {
@@ -40,10 +41,13 @@ final class ConfirmSimulationTest {
       assertThat(schedule.run(STEPS)).as("seed %d", seed).isEmpty();
       admitted += schedule.admitted;
       denied += schedule.denied;
+      byVote += schedule.confirmedByVote;
     }
-    System.out.printf("%d reads admitted, %d denied%n", admitted, denied);
+    System.out.printf(
+        "%d reads admitted, %d denied, %d votes sufficed%n", admitted, denied, byVote);
     // A gate that lets nobody through would be safe too.
     assertThat(admitted).isGreaterThan(SCHEDULES * 5L);
+    assertThat(byVote).isGreaterThan(SCHEDULES / 2);
   }
 
   /** Random schedules meet this order too rarely to show that the model is Raft in it. */

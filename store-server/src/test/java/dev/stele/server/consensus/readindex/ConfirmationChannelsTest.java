@@ -35,6 +35,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
@@ -69,7 +70,8 @@ final class ConfirmationChannelsTest {
     TermAnswer answer = links.ask("n1", 7, in(10_000)).get();
     assertThat(answer).isEqualTo(new TermAnswer("g", "n1", 8));
     assertThat(callers).containsExactly("n0 null");
-    assertThat(links.confirmedIndex("n1", in(10_000)).get()).isEqualTo(new ConfirmedIndex(7, 99));
+    assertThat(links.confirmedIndex("n1", Optional.empty(), in(10_000)).get())
+        .isEqualTo(new ConfirmedIndex(7, 99));
   }
 
   @Test
@@ -84,7 +86,8 @@ final class ConfirmationChannelsTest {
   void anAnswerFromAnotherMemberConfirmsNothing() throws Exception {
     int port = listen(0);
     links.connect(List.of(address("n2", port)));
-    assertThat(links.confirmedIndex("n2", in(10_000)).get()).isInstanceOf(NotConfirmed.class);
+    assertThat(links.confirmedIndex("n2", Optional.empty(), in(10_000)).get())
+        .isInstanceOf(NotConfirmed.class);
   }
 
   @Test
@@ -94,7 +97,7 @@ final class ConfirmationChannelsTest {
     assertThatThrownBy(() -> links.ask("n1", 7, in(50)).get())
         .isInstanceOf(ExecutionException.class)
         .hasMessageContaining("DEADLINE_EXCEEDED");
-    assertThat(links.confirmedIndex("n1", in(50)).get())
+    assertThat(links.confirmedIndex("n1", Optional.empty(), in(50)).get())
         .isEqualTo(new NotConfirmed(Reason.NO_QUORUM, "the leader n1 is not responding"));
   }
 
@@ -102,7 +105,8 @@ final class ConfirmationChannelsTest {
   void aPeerWithoutAnAddressIsNotAsked() throws Exception {
     links.connect(List.of(address("n0", 1)));
     assertThat(links.ask("n1", 7, in(50))).isCompletedExceptionally();
-    assertThat(links.confirmedIndex("n0", in(50)).get()).isInstanceOf(NotConfirmed.class);
+    assertThat(links.confirmedIndex("n0", Optional.empty(), in(50)).get())
+        .isInstanceOf(NotConfirmed.class);
   }
 
   @Test

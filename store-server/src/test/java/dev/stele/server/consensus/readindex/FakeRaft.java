@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.readindex;
 
+import dev.stele.server.core.model.ClusterIdentity;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -13,6 +14,7 @@ final class FakeRaft implements RaftView {
   long committed = 40;
   Voters voters = new Voters(Set.of("n0", "n1", "n2"), Set.of());
   Optional<String> leader = Optional.of("n0");
+  Optional<ClusterIdentity> history = Optional.of(new ClusterIdentity("c", 0));
   final List<String> asked = new ArrayList<>();
 
   @Override

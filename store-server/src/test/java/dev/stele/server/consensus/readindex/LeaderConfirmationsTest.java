@@ -32,6 +32,7 @@ final class LeaderConfirmationsTest {
               "n0",
               "g",
               raft,
+              () -> raft.history,
               (member, term, deadline) -> new CompletableFuture<>(),
               ticker,
               sweep,

@@ -7,13 +7,16 @@ import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.ManualTicker;
 import dev.stele.server.consensus.readindex.RaftView.Voters;
 import dev.stele.server.consensus.readindex.TermQueries.TermAnswer;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
+import dev.stele.server.port.Vote;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -32,7 +35,8 @@ final class LeadershipConfirmerTest {
   private final List<Query> queries = new ArrayList<>();
   private final SimpleMeterRegistry meters = new SimpleMeterRegistry();
   private final LeadershipConfirmer rounds =
-      new LeadershipConfirmer("n0", GROUP, raft, this::ask, ticker, sweep, meters);
+      new LeadershipConfirmer(
+          "n0", GROUP, raft, () -> raft.history, this::ask, ticker, sweep, meters);
 
   private record Query(String member, long term, CompletableFuture<TermAnswer> answer) {
     void yes() {
@@ -86,6 +90,52 @@ final class LeadershipConfirmerTest {
     queries.get(2).yes();
     assertThat(second).isCompletedWithValue(new ConfirmedIndex(5, 50));
     assertThat(third).isCompletedWithValue(new ConfirmedIndex(5, 50));
+  }
+
+  private Vote vote(String voter, long term) {
+    return new Vote(voter, term, rounds.vote().orElseThrow().history());
+  }
+
+  @Test
+  void voteThatCompletesQuorumServesOnlyItsOwnRequest() {
+    CompletableFuture<IndexAnswer> other = confirm();
+    assertThat(rounds.confirm(vote("n1", 5), ticker.in(1_000)))
+        .isCompletedWithValue(new ConfirmedIndex(5, 40));
+    assertThat(queries).as("only the other caller's round").hasSize(2);
+    assertThat(other).isNotDone();
+  }
+
+  @Test
+  void voteThatDoesNotCountLeadsToOrdinaryRound() {
+    CompletableFuture<IndexAnswer> answer = rounds.confirm(vote("learner", 5), ticker.in(1_000));
+    assertThat(answer).isNotDone();
+    query("n1").yes();
+    assertThat(answer).isCompletedWithValue(new ConfirmedIndex(5, 40));
+  }
+
+  @Test
+  void voteOfAnotherTermIncarnationOrHistoryDoesNotCount() {
+    Vote valid = vote("n1", 5);
+    assertThat(List.of(vote("n1", 4), vote("n1", 6), vote("n1~b", 5), vote("n0", 5)))
+        .allMatch(vote -> rounds.confirmByVote(vote).isEmpty());
+    raft.history = Optional.of(new ClusterIdentity("c", 1));
+    assertThat(rounds.confirmByVote(valid)).isEmpty();
+    raft.history = Optional.empty();
+    assertThat(rounds.confirmByVote(valid)).isEmpty();
+    assertThat(rounds.vote()).isEmpty();
+  }
+
+  @Test
+  void voteNeedsReadyLeaderAndQuorumOfEveryConfiguration() {
+    Set<String> three = raft.voters.current();
+    raft.voters = new Voters(Set.of("n0", "n1"), three);
+    assertThat(rounds.confirmByVote(vote("n1", 5))).isPresent();
+    assertThat(rounds.confirmByVote(vote("n2", 5))).isEmpty();
+    raft.voters = new Voters(three, Set.of("n0", "n1", "n2", "n3"));
+    assertThat(rounds.confirmByVote(vote("n1", 5))).isEmpty();
+    raft.voters = new Voters(three, Set.of());
+    raft.ready = false;
+    assertThat(rounds.confirmByVote(vote("n1", 5))).isEmpty();
   }
 
   @Test

@@ -4,11 +4,13 @@ package dev.stele.server.consensus.readindex;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.ManualTicker;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQueries;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.ReadIndex.Admission;
 import dev.stele.server.port.ReadIndex.Admitted;
+import dev.stele.server.port.Vote;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +24,8 @@ import java.util.concurrent.CompletableFuture;
  */
 final class SimReads implements SimRaft.Observer {
   private static final String GROUP = "group";
+  private static final Optional<ClusterIdentity> HISTORY =
+      Optional.of(new ClusterIdentity("cluster", 0));
 
   private final ManualTicker ticker = new ManualTicker();
   private final DeadlineSweeper sweep =
@@ -34,6 +38,10 @@ final class SimReads implements SimRaft.Observer {
   private final SimRaft raft;
   private final Mutant mutant;
   private final int interruptions;
+
+  /** What each request costs at least. Batches overlap unless it is 0. */
+  private final long linkMillis;
+
   private final Member[] members = new Member[SimRaft.NODES];
   private final List<CompletableFuture<Admission>> reads = new ArrayList<>();
   private int acknowledged = -1;
@@ -41,11 +49,13 @@ final class SimReads implements SimRaft.Observer {
   private Optional<String> violation = Optional.empty();
   int admitted;
   int denied;
+  int confirmedByVote;
 
   SimReads(long seed, Mutant mutant, MeterRegistry meters) {
     this.mutant = mutant;
     random = new SplittableRandom(seed);
     interruptions = random.nextInt(3) * 40;
+    linkMillis = random.nextInt(3) == 0 ? 0 : RequestCoalescer.SLOW_LINK_MILLIS;
     raft = new SimRaft(random.split(), this);
     for (SimRaft.Node node : raft.nodes) {
       members[node.number] = new Member(node, meters);
@@ -151,10 +161,20 @@ final class SimReads implements SimRaft.Observer {
       applied = new AppliedIndex(Runnable::run, sweep);
       rounds =
           new LeadershipConfirmer(
-              node.id, GROUP, this, this::ask, ticker, sweep, meters, mutant.rule(node.id));
-      LeaderQueries self = (leader, deadline) -> seen(confirm(deadline));
-      LeaderQueries others = (leader, deadline) -> seen(askLeader(leader, deadline));
-      gate = new BatchedReadIndex(node.id, this, self, others, applied, ticker, sweep);
+              node.id,
+              GROUP,
+              this,
+              () -> HISTORY,
+              this::ask,
+              ticker,
+              sweep,
+              meters,
+              mutant.rule(node.id));
+      LeaderQueries self = (leader, vote, deadline) -> seen(confirm(deadline));
+      LeaderQueries others =
+          (leader, vote, deadline) -> seen(askLeader(leader, vote.orElseThrow(), deadline));
+      gate =
+          new BatchedReadIndex(node.id, this, rounds::vote, self, others, applied, ticker, sweep);
     }
 
     CompletableFuture<Admission> linearizable(long deadlineNanos) {
@@ -173,6 +193,14 @@ final class SimReads implements SimRaft.Observer {
       return lastRound;
     }
 
+    private CompletableFuture<IndexAnswer> confirm(Vote vote, long deadlineNanos) {
+      Optional<ConfirmedIndex> index = rounds.confirmByVote(vote);
+      confirmedByVote += index.isPresent() ? 1 : 0;
+      return index
+          .map(CompletableFuture::<IndexAnswer>completedFuture)
+          .orElseGet(() -> confirm(deadlineNanos));
+    }
+
     private CompletableFuture<IndexAnswer> seen(CompletableFuture<IndexAnswer> answer) {
       return mutant != Mutant.APPLY_IS_NOT_AWAITED
           ? answer
@@ -186,6 +214,7 @@ final class SimReads implements SimRaft.Observer {
     private CompletableFuture<TermQueries.TermAnswer> ask(String to, long term, long deadline) {
       CompletableFuture<TermQueries.TermAnswer> answer = new CompletableFuture<>();
       SimRaft.Node other = raft.nodes[SimRaft.number(to)];
+      ticker.advanceMillis(linkMillis);
       raft.send(
           node.number,
           other.number,
@@ -200,9 +229,12 @@ final class SimReads implements SimRaft.Observer {
       return answer;
     }
 
-    private CompletableFuture<IndexAnswer> askLeader(String leader, long deadlineNanos) {
+    private CompletableFuture<IndexAnswer> askLeader(String leader, Vote vote, long deadlineNanos) {
       CompletableFuture<IndexAnswer> answer = new CompletableFuture<>();
-      Member other = members[SimRaft.number(leader)];
+      // A node may know a new term before it forgets the old leader.
+      Member other =
+          members[random.nextInt(4) == 0 ? raft.someLeader().number : SimRaft.number(leader)];
+      ticker.advanceMillis(linkMillis);
       raft.send(
           node.number,
           other.node.number,
@@ -210,7 +242,7 @@ final class SimReads implements SimRaft.Observer {
           () -> {
             CompletableFuture<Void> unused =
                 other
-                    .confirm(deadlineNanos)
+                    .confirm(vote, deadlineNanos)
                     .thenAccept(
                         said ->
                             raft.send(

@@ -8,6 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.WeakHashMap;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.jspecify.annotations.Nullable;
@@ -22,15 +25,15 @@ public enum RaftMutant {
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "sent.checked",
       "match index",
-      3),
+      1),
   REJECTION_IS_IGNORED("AppendPipeline", "leading.next(next);", "", "liveness", 1),
-  TWO_VOTES_IN_A_TERM("VoteRule", "other.isPresent()", "false", "election safety", 13),
+  TWO_VOTES_IN_A_TERM("VoteRule", "other.isPresent()", "false", "election safety", 33),
   VOTE_IGNORES_THE_LAST_TERM(
       "VoteRule",
       "last.compareTo(candidateLast) <= 0",
       "last.getIndex() <= candidateLast.getIndex()",
       "leader completeness",
-      4),
+      1),
   MINORITY_COMMITS(
       "DirectCommit",
       "matches[matches.length / 2]",
@@ -38,25 +41,25 @@ public enum RaftMutant {
       "durability",
       1),
   OLD_VOTERS_COMMIT(
-      "DirectCommit", "nodes != configuration", "configuration == null", "durability", 3),
-  READ_BEFORE_LEADER_IS_READY("LeadershipConfirmer", "raft.leaderReady()", "true", "stale read", 3),
+      "DirectCommit", "nodes != configuration", "configuration == null", "durability", 103),
+  READ_BEFORE_LEADER_IS_READY("LeadershipConfirmer", "raft.leaderReady()", "true", "stale read", 1),
   APPEND_IS_ACKNOWLEDGED_AFTER_A_VOTE(
       "InboundConnections",
       "taken && division().getInfo().getCurrentTerm() > leaderTerm",
       "false",
       "leader completeness",
-      67),
+      28),
   RESTARTED_FOLLOWER_GETS_NO_SECOND_NOTIFICATION(
-      "PipelinedLogAppender", "notifier.forgetInstalled();", "", "liveness", 131),
+      "PipelinedLogAppender", "notifier.forgetInstalled();", "", "liveness", 451),
   CONFIGURATION_IS_COMMITTED_DIRECTLY(
       "DirectCommit",
       "nodes.getLogEntryIndex() > log.getLastCommittedIndex()",
       "false",
       "liveness",
-      11),
+      10),
   VOTE_IN_A_KNOWN_TERM_IS_NOT_SAVED(
-      "VoteRule", "newTerm || (binding && upToDate)", "newTerm", "durable vote", 7),
-  VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 5),
+      "VoteRule", "newTerm || (binding && upToDate)", "newTerm", "durable vote", 13),
+  VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 19),
   VOTE_IS_SENT_BEFORE_ITS_SYNC(
       "InboundConnections",
       "sendReply(caller, call, work.run(), 0);",
@@ -64,7 +67,7 @@ public enum RaftMutant {
       "durable vote",
       1),
   APPEND_IS_ACKNOWLEDGED_BEFORE_THE_TERM_IS_SYNCED(
-      "InboundConnections", "settings.votes().isDurable(term)", "true", "durable term", 1),
+      "InboundConnections", "settings.votes().isDurable(term)", "true", "durable term", 2),
   FORGOTTEN_CONFIGURATION_IS_NOT_RESTORED(
       "RaftRoles", "restoreConfigurations(division, committed);", "", "configuration", 1),
   LATER_TERM_CONFIRMS_A_READ(
@@ -72,15 +75,39 @@ public enum RaftMutant {
       "answer.term() == start.term()",
       "answer.term() >= start.term()",
       "stale read",
-      86),
+      25),
   MINORITY_CONFIRMS_A_READ(
-      "LeadershipConfirmer", "2 * count > voters.size()", "count > 1", "stale read", 67),
+      "LeadershipConfirmer", "2 * count > voters.size()", "count > 1", "stale read", 13),
   READ_JOINS_A_RUNNING_QUORUM_CHECK(
       "RequestCoalescer",
       "sweeper.arm();",
-      "if (current.get() != null) current.get().requests.add(queue.remove());",
+      "if (!inFlight.isEmpty()) inFlight.get(inFlight.size() - 1).requests.add(queue.remove());",
       "stale read",
-      23),
+      11),
+  TERM_IS_READ_BEFORE_THE_BATCH_CLOSES(
+      "BatchedReadIndex",
+      "ownVote.get()",
+      RaftMutant.class.getName() + ".previous(this, ownVote.get())",
+      "stale read",
+      119),
+  VOTE_OF_A_LEARNER_COUNTS(
+      "LeadershipConfirmer",
+      "carried(voters, both)",
+      "voters.previous().isEmpty() && voters.current().contains(self) && voters.current().size() <= 3",
+      "stale read",
+      119),
+  ONE_VOTE_SUFFICES_WITH_FIVE_VOTERS(
+      "LeadershipConfirmer",
+      "carried(voters, both)",
+      "voters.previous().isEmpty() && voters.current().size() == 5 && voters.current().containsAll(both)",
+      "stale read",
+      37),
+  VOTE_OF_A_LATER_TERM_COUNTS(
+      "LeadershipConfirmer",
+      "vote.term() == start.term()",
+      "vote.term() >= start.term()",
+      "stale read",
+      62),
   READ_DOES_NOT_WAIT_FOR_APPLY(
       "AppliedIndex", "position.index() >= index", "true", "stale read", 1),
   OLD_ENTRIES_ARE_SENT_WITH_THE_NEW_TERM(
@@ -99,7 +126,7 @@ public enum RaftMutant {
           + " || request instanceof RequestVoteRequestProto)"
           + " settings.history().admit(addresses, request);",
       "stale read",
-      7),
+      34),
 
   /** Fixed in 0cb87974, like the next one. */
   SNAPSHOT_RESPONSE_SETS_MATCH_INDEX(
@@ -108,13 +135,13 @@ public enum RaftMutant {
       "installed = index; follower.setSnapshotIndex(index);"
           + " appender.getLeaderState().onFollowerCommitIndex(follower, index);",
       "match index",
-      62),
+      19),
   FOLLOWER_COMMIT_SETS_MATCH_INDEX(
       "AppendPipeline",
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "reply.getFollowerCommit()",
       "match index",
-      5),
+      24),
 
   /** Fixed in f685273f, like the next two. */
   HEARTBEAT_COMMITS_UNCHECKED_ENTRY(
@@ -122,16 +149,18 @@ public enum RaftMutant {
       "previousTerm == AppendRequest.NO_TERM ? -1 : next - 1",
       "previousTerm == AppendRequest.NO_TERM ? 0 : next - 1",
       "state machine safety",
-      187),
+      19),
   LOST_ACKNOWLEDGEMENT_KEEPS_MATCH_INDEX_LOW(
       "PipelinedLogAppender",
       "getFollower().updateMatchIndex(match)",
       "(!reply.getIsHearbeat() || match() < notifier.installed())"
           + " && getFollower().updateMatchIndex(match)",
       "liveness",
-      27),
+      17),
   LOST_ACKNOWLEDGEMENT_AFTER_SNAPSHOT_BLOCKS_APPENDS(
-      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 74);
+      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 131);
+
+  private static final Map<Object, Object> PREVIOUS = new WeakHashMap<>();
 
   private static @Nullable RaftMutant active;
 
@@ -160,6 +189,12 @@ public enum RaftMutant {
   /** Called by the edited sources. */
   public boolean isActive() {
     return active == this;
+  }
+
+  /** For the edited sources: the value of the previous call for {@code owner}, if there was one. */
+  @SuppressWarnings("unchecked") // Each owner passes values of one type.
+  public static <T> T previous(Object owner, T value) {
+    return Objects.requireNonNullElse((T) PREVIOUS.put(owner, value), value);
   }
 
   /** Compiles all mutants into one copy, because loading and warming up a copy takes a second. */

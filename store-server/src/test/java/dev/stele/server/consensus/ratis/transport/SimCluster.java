@@ -156,8 +156,8 @@ final class SimCluster implements Runnable {
       if (node.up && fault(compactionPercent)) {
         node.log.purgeUpTo(node.log.getLastCommittedIndex() - time.random.nextInt(4));
       }
-      if (node.up && time.chance(node.isLeader() ? 35 : 3)) {
-        node.reader.read();
+      if (node.up && time.chance(node.isLeader() ? 35 : 10)) {
+        node.reader.readOften();
       }
       if (!node.isLeader()) {
         continue;
@@ -174,7 +174,7 @@ final class SimCluster implements Runnable {
   private void injectFault() {
     SimNode leader = nodes.stream().filter(SimNode::isLeader).findFirst().orElseGet(this::anyNode);
     SimNode node = time.chance(40) ? leader : anyNode();
-    switch (time.random.nextInt(12)) {
+    switch (time.random.nextInt(13)) {
       case 0 -> {
         if (node.up) {
           node.crash(time.random.nextInt(1_000));
@@ -191,14 +191,30 @@ final class SimCluster implements Runnable {
       }
       case 5 -> List.of(anyNode(), anyNode()).forEach(one -> SimElection.start(one, false));
       case 6 -> misroute(leader);
-      case 7 -> purgeUnacknowledged(leader, anyNode());
-      case 8 -> {
-        // The majority elects a successor before the leader's own timeout.
-        partition(List.of(leader, nodes.size() > 3 ? anyNode() : leader));
-        SimElection.start(anyNode(), false);
-      }
+      case 7, 8 -> purgeUnacknowledged(leader, anyNode());
+      case 9 -> overthrow(leader);
       default -> heal();
     }
+  }
+
+  /** The majority elects a successor before the leader's own timeout, while its minority reads. */
+  private void overthrow(SimNode leader) {
+    RaftConfiguration members = leader.getRaftConf();
+    SimNode learner = anyOf(node -> members.getPeer(node.getId(), RaftPeerRole.LISTENER) != null);
+    SimNode companion = nodes.size() > 3 ? learner : leader;
+    partition(List.of(leader, companion));
+    SimElection.start(
+        anyOf(node -> node != leader && node != companion && members.getPeer(node.getId()) != null),
+        false);
+    for (int millis = 50; millis <= 200; millis += 50) {
+      companion.after(millis, () -> companion.reader.read());
+    }
+  }
+
+  /** Any node at all if none fits. */
+  private SimNode anyOf(Predicate<SimNode> preferred) {
+    List<SimNode> fitting = nodes.stream().filter(preferred).toList();
+    return fitting.isEmpty() ? anyNode() : fitting.get(time.random.nextInt(fitting.size()));
   }
 
   /** The leader then sends a snapshot notification to a follower that needs no snapshot. */
@@ -274,7 +290,7 @@ final class SimCluster implements Runnable {
     cut.clear();
     misrouted.clear();
     // Before a deposed leader learns of the new term.
-    nodes.stream().filter(SimNode::isLeader).forEach(leader -> leader.reader.read());
+    nodes.stream().filter(node -> node.up).forEach(node -> node.reader.read());
   }
 
   void elected(SimNode leader) {
