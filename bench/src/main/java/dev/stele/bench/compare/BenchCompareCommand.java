@@ -56,6 +56,7 @@ import picocli.CommandLine.Spec;
       "  stele bench compare --quick",
       "  stele bench compare --only put-64,put-512 --contenders stele,etcd --rounds 5",
       "  stele bench compare --contenders stele --only put-64,failover --baseline ../old",
+      "  stele bench compare --only delay",
       "  stele bench compare --only restart,memory --restart-keys 1000000",
       "  stele bench compare --only put-64,get-64"
           + " --contenders stele,stele-tls,stele-permissions,etcd,etcd-tls"
@@ -86,7 +87,8 @@ public final class BenchCompareCommand extends OutputCommand {
       description =
           "The rows to run, separated by commas: ${COMPLETION-CANDIDATES}. By default all"
               + " run, but first-term and restart only in the first round, and Stele's second and"
-              + " third clients only in the main rows. memory also runs the put rows.")
+              + " third clients only in the main rows. memory also runs the put rows, and"
+              + " delay stands for all rows with 60 ms between the nodes.")
   private String[] only = {};
 
   @Option(
@@ -159,7 +161,7 @@ public final class BenchCompareCommand extends OutputCommand {
                     rounds == null ? quick ? QUICK_ROUNDS : FULL_ROUNDS : rounds,
                     only.length == 0
                         ? headline ? Plan.HEADLINE : List.of(Row.values())
-                        : Stream.of(only).map(BenchCompareCommand::row).toList(),
+                        : Stream.of(only).flatMap(BenchCompareCommand::rows).toList(),
                     contenders,
                     directory.resolve("data"),
                     only.length == 0));
@@ -211,6 +213,10 @@ public final class BenchCompareCommand extends OutputCommand {
     } catch (IOException failure) {
       note("cannot write the partial results: " + failure);
     }
+  }
+
+  private static Stream<Row> rows(String id) {
+    return id.equals("delay") ? Stream.of(Row.values()).filter(Row::hasDelay) : Stream.of(row(id));
   }
 
   private static Row row(String id) {

@@ -78,7 +78,7 @@ final class Comparison {
     Path directory = plan.directory().resolve(turn.name() + "-" + turn.round()).toAbsolutePath();
     int before = samples.size();
     try {
-      try (Cluster cluster = turn.servers().start(directory, ports.next(), NODES, turn.security());
+      try (Cluster cluster = start(turn, directory);
           Load load = loads.apply(cluster)) {
         turn.servers().describe().warnings().forEach(warning -> say(turn, "WARNING: " + warning));
         measure(turn, cluster, load);
@@ -97,6 +97,12 @@ final class Comparison {
                   samples.add(new Results.Sample(turn.round(), step, Optional.empty(), problem)));
     }
     say(turn, "its logs are in " + directory);
+  }
+
+  private Cluster start(Plan.Turn turn, Path directory) throws IOException, InterruptedException {
+    return turn.hasDelay()
+        ? turn.servers().startApart(directory, ports.next(), NODES, Row.ROUND_TRIP)
+        : turn.servers().start(directory, ports.next(), NODES, turn.security());
   }
 
   private void measure(Plan.Turn turn, Cluster cluster, Load load)

@@ -64,6 +64,10 @@ record Contender(
     if (client == Client.CURATOR) {
       return row.isOfApplication();
     }
+    if (row.hasDelay()) {
+      // This client stays at the node that it is given, and is the same for both systems.
+      return client == Client.ETCD && security == Security.NONE;
+    }
     return switch (row.kind) {
       case LOCK -> client == Client.LIBRARY && security == Security.NONE;
       // The application embeds this build.

@@ -2,6 +2,7 @@
 package dev.stele.bench.compare;
 
 import dev.stele.bench.system.Client;
+import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -17,7 +18,20 @@ record Goal(Row row, Client client, double must, double aim) {
   private static final String SHORT = "short";
 
   /** Upper limits that do not depend on etcd, in the row's unit. */
-  private static final Map<Row, Double> LIMITS = Map.of(Row.MEMORY, 512.0, Row.GC_PAUSE, 30.0);
+  private static final Map<Row, Double> LIMITS =
+      Map.of(
+          Row.MEMORY,
+          512.0,
+          Row.GC_PAUSE,
+          30.0,
+          Row.DELAY_FOLLOWER_GET_1,
+          1.25,
+          Row.DELAY_GET_16,
+          1.3,
+          Row.DELAY_FOLLOWER_GET_16,
+          1.3,
+          Row.DELAY_FOLLOWER_RENEWAL,
+          1.25);
 
   private static final List<Goal> ALL =
       List.of(
@@ -96,7 +110,8 @@ record Goal(Row row, Client client, double must, double aim) {
         double limit = LIMITS.getOrDefault(row, Double.MAX_VALUE);
         if (!cell.rounds().isEmpty() && cell.median(Measured::value) > limit) {
           String found = Grid.number(cell.median(Measured::value)) + " " + row.unit.text;
-          missed.add(row.title + ": " + found + ", must be at most " + (long) limit);
+          String most = BigDecimal.valueOf(limit).stripTrailingZeros().toPlainString();
+          missed.add(row.title + ": " + found + ", must be at most " + most);
         }
       }
     }

@@ -38,6 +38,7 @@ public record Measured(
         switch (row.unit) {
           case P50_MILLIS -> latency.p50Millis();
           case P99_MILLIS -> latency.p99Millis();
+          case ROUND_TRIPS -> latency.p50Millis() / Row.ROUND_TRIP.toMillis();
           default -> operations / seconds;
         };
     return new Measured(value, latency, operations, errors, seconds, cpu, note);

@@ -88,7 +88,12 @@ record Plan(
   record Turn(int round, Servers servers, Security security, List<Step> steps) {
     String name() {
       return servers.name()
-          + (security == Security.NONE ? "" : "-" + security.name().toLowerCase(Locale.ROOT));
+          + (security == Security.NONE ? "" : "-" + security.name().toLowerCase(Locale.ROOT))
+          + (hasDelay() ? "-delay" : "");
+    }
+
+    boolean hasDelay() {
+      return steps.get(0).row().hasDelay();
     }
   }
 
@@ -102,23 +107,28 @@ record Plan(
         new ArrayList<>(contenders.stream().map(Contender::servers).distinct().toList());
     for (int round = 1; round <= rounds; round++) {
       for (Security security : Security.values()) {
-        for (Servers servers : order) {
-          List<Step> steps = steps(round, servers, security);
-          if (!steps.isEmpty() && servers.missing().isEmpty()) {
-            turns.add(new Turn(round, servers, security, steps));
-          }
-        }
+        turns.addAll(turns(round, order, security, /* delay= */ false));
       }
+      turns.addAll(turns(round, order, Security.NONE, /* delay= */ true));
       Collections.reverse(order);
     }
     return turns;
   }
 
-  private List<Step> steps(int round, Servers servers, Security security) {
+  private List<Turn> turns(int round, List<Servers> order, Security security, boolean delay) {
+    return order.stream()
+        .filter(servers -> servers.missing().isEmpty())
+        .map(servers -> new Turn(round, servers, security, steps(round, servers, security, delay)))
+        .filter(turn -> !turn.steps().isEmpty())
+        .toList();
+  }
+
+  private List<Step> steps(int round, Servers servers, Security security, boolean delay) {
     return contenders.stream()
         .filter(contender -> contender.servers().equals(servers))
         .flatMap(contender -> rows(contender).stream().map(row -> new Step(contender, row)))
         .filter(step -> step.contender().securityFor(step.row()) == security)
+        .filter(step -> step.row().hasDelay() == delay)
         .filter(step -> round == 1 || !abridged || !SLOWEST.contains(step.row()))
         .sorted(Comparator.comparing(step -> step.row().stage()))
         .toList();

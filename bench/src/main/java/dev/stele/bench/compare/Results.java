@@ -70,7 +70,7 @@ record Results(Plan plan, Machine machine, List<Sample> samples, boolean partial
 
   /** Whether a p99 says something that the row's result does not. */
   static boolean hasOwnP99(Row row) {
-    return row != Row.WATCH_DELAY && row != Row.FIRST_CALL;
+    return row != Row.WATCH_DELAY && row != Row.FIRST_CALL && !row.hasDelay();
   }
 
   /** The same results without the column of another build. */

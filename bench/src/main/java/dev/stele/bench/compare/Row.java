@@ -2,6 +2,7 @@
 package dev.stele.bench.compare;
 
 import dev.stele.bench.application.Application;
+import java.time.Duration;
 import java.util.Locale;
 
 /** The rows of the comparison, in the order in which they are measured. */
@@ -44,12 +45,19 @@ public enum Row {
   KUBE_LIST("synthetic Kubernetes: list in pages of 500", Kind.KUBERNETES, 1, Unit.MILLIS),
   TLS_KUBE_LIST("synthetic Kubernetes: list them over TLS", Kind.KUBERNETES, 1, Unit.MILLIS),
   KUBE_CACHE("synthetic Kubernetes: fill a watch cache", Kind.KUBERNETES, 1, Unit.MILLIS),
+  DELAY_FOLLOWER_GET_1("60 ms apart: get at a follower", Kind.GET, 1, Unit.ROUND_TRIPS),
+  DELAY_GET_16("60 ms apart: 16 readers at the leader", Kind.GET, 16, Unit.ROUND_TRIPS),
+  DELAY_FOLLOWER_GET_16("60 ms apart: 16 readers at a follower", Kind.GET, 16, Unit.ROUND_TRIPS),
+  DELAY_FOLLOWER_RENEWAL("60 ms apart: renewal at a follower", Kind.LEASE, 1, Unit.ROUND_TRIPS),
   /** Covers all rows since the warm-up, through all clients of the cluster. */
   GC_PAUSE("longest GC pause under load", Kind.GC_PAUSE, 0, Unit.MILLIS),
   FAILOVER("failover, kill -9 of the leader", Kind.FAILOVER, 64, Unit.MILLIS),
   RESTART("restart of one node", Kind.RESTART, 0, Unit.MILLIS),
   /** Last, because the data would slow down any later row. */
   LARGE_MEMORY("RSS of a node with a large store", Kind.LARGE_STORE, 16, Unit.MEGABYTES);
+
+  /** Between any two nodes, in the rows with a delay. */
+  static final Duration ROUND_TRIP = Duration.ofMillis(60);
 
   /**
    * When a row runs in the life of a cluster. Only those in {@link #LOAD} are run by each client.
@@ -90,6 +98,8 @@ public enum Row {
     P50_MILLIS("p50 ms"),
     P99_MILLIS("p99 ms"),
     MILLIS("ms"),
+    /** The median latency divided by {@link #ROUND_TRIP}. */
+    ROUND_TRIPS("round trips"),
     MEGABYTES("MB");
 
     final String text;
@@ -142,7 +152,14 @@ public enum Row {
   }
 
   boolean usesFollower() {
-    return this == FOLLOWER_PUT_1 || this == FOLLOWER_PUT_64;
+    return this == FOLLOWER_PUT_1
+        || this == FOLLOWER_PUT_64
+        || (hasDelay() && this != DELAY_GET_16);
+  }
+
+  /** Whether it runs on a cluster of its own, with a delay between the nodes. */
+  boolean hasDelay() {
+    return unit == Unit.ROUND_TRIPS;
   }
 
   /** Whether it describes the servers, so that a cluster has one result for all of its clients. */

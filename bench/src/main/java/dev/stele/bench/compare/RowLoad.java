@@ -126,9 +126,11 @@ final class RowLoad implements Comparison.Load {
     } else if (row.kind == Row.Kind.CLAIM) {
       return new ClaimRows(runner, driver).measure(cluster, row, measured);
     }
-    int each = row.kind == Row.Kind.LEASE ? LEASES / row.clients : 1;
+    int each = row.kind == Row.Kind.LEASE && !row.hasDelay() ? LEASES / row.clients : 1;
     Workload workload =
-        row.kind == Row.Kind.LEASE ? renewals(driver, each) : Operations.of(row, driver);
+        row.kind == Row.Kind.LEASE
+            ? renewals(driver, row.clients, each)
+            : Operations.of(row, driver);
     CpuWindow cpu = new CpuWindow(cluster);
     Meter meter =
         runner.run(workload, runner.lasting(settle), cpu.during(runner.lasting(measured)));
@@ -143,11 +145,11 @@ final class RowLoad implements Comparison.Load {
   }
 
   /** Clients that each renew {@code each} leases in one operation. */
-  private static Workload renewals(Driver driver, int each)
+  private static Workload renewals(Driver driver, int callers, int each)
       throws IOException, InterruptedException {
-    List<String> leases = Operations.grant(driver, LEASES);
+    List<String> leases = Operations.grant(driver, callers * each);
     List<LoopOperation> clients = new ArrayList<>();
-    for (int from = 0; from < LEASES; from += each) {
+    for (int from = 0; from < leases.size(); from += each) {
       List<String> own = leases.subList(from, from + each);
       clients.add(due -> driver.renew(own));
     }

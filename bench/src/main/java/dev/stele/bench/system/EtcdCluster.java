@@ -16,8 +16,9 @@ final class EtcdCluster extends ProcessCluster {
   private final Endpoints endpoints;
   private final Endpoints tlsEndpoints;
 
-  EtcdCluster(List<Launch> launches, Endpoints endpoints, Endpoints tlsEndpoints) {
-    super(launches, endpoints);
+  EtcdCluster(
+      List<Launch> launches, Endpoints endpoints, Endpoints tlsEndpoints, DelayedLinks links) {
+    super(launches, endpoints, links);
     this.endpoints = endpoints;
     this.tlsEndpoints = tlsEndpoints;
   }

@@ -7,6 +7,7 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -49,22 +50,35 @@ public record EtcdServers(Path program) implements Servers {
   @Override
   public Cluster start(Path directory, int basePort, int nodes, Security security)
       throws IOException {
+    return start(directory, basePort, nodes, security, DelayedLinks.none());
+  }
+
+  @Override
+  public Cluster startApart(Path directory, int basePort, int nodes, Duration roundTrip)
+      throws IOException {
+    return start(directory, basePort, nodes, Security.NONE, new DelayedLinks(roundTrip));
+  }
+
+  private Cluster start(
+      Path directory, int basePort, int nodes, Security security, DelayedLinks links)
+      throws IOException {
     DevPlan plan = DevPlan.create(directory, nodes, basePort, security.requiresTls());
     boolean both = security == Security.OPTIONAL_TLS;
     if (security != Security.NONE) {
       plan.makeCertificates();
     }
     List<ProcessCluster.Launch> launches =
-        plan.all().stream().map(node -> launch(plan, node, both)).toList();
+        plan.all().stream().map(node -> launch(plan, node, both, links)).toList();
     Endpoints endpoints = Endpoints.of(plan, DevNode::client);
     Endpoints tls = both ? Endpoints.of(plan, DevNode::etcd).withTls(plan) : endpoints;
-    return new EtcdCluster(launches, endpoints, tls).start();
+    return new EtcdCluster(launches, endpoints, tls, links).start();
   }
 
-  private ProcessCluster.Launch launch(DevPlan plan, DevNode node, boolean tlsPort) {
+  private ProcessCluster.Launch launch(
+      DevPlan plan, DevNode node, boolean tlsPort, DelayedLinks links) {
     String scheme = plan.secure() ? "https://" : "http://";
     String peerScheme = tlsPort ? "https://" : scheme;
-    Function<DevNode, String> peer = each -> peerScheme + "127.0.0.1:" + (each.port() + 1);
+    Function<DevNode, String> peer = each -> peerScheme + links.to(each.peer());
     List<String> all = plan.all().stream().map(each -> each.id() + "=" + peer.apply(each)).toList();
     List<String> command =
         new ArrayList<>(
@@ -77,7 +91,7 @@ public record EtcdServers(Path program) implements Servers {
                     + node.client()
                     + (tlsPort ? ",https://" + node.etcd() : ""),
                 "--advertise-client-urls=" + scheme + node.client(),
-                "--listen-peer-urls=" + peer.apply(node),
+                "--listen-peer-urls=" + peerScheme + node.peer(),
                 "--initial-advertise-peer-urls=" + peer.apply(node),
                 "--initial-cluster=" + String.join(",", all),
                 "--initial-cluster-state=new",

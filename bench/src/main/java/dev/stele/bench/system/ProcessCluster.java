@@ -46,6 +46,7 @@ abstract class ProcessCluster implements Cluster {
   private final List<ManagedChannel> channels;
   private final List<ChildProcess> nodes = new CopyOnWriteArrayList<>();
   private final long[] logOffsets;
+  private final DelayedLinks links;
 
   /** How to start a node. Its log is in its working directory. */
   record Launch(String name, List<String> command, Map<String, String> variables, Path directory) {
@@ -61,8 +62,10 @@ abstract class ProcessCluster implements Cluster {
 
   /**
    * @param endpoints for the questions below
+   * @param links are closed with the cluster
    */
-  ProcessCluster(List<Launch> launches, Endpoints endpoints) {
+  ProcessCluster(List<Launch> launches, Endpoints endpoints, DelayedLinks links) {
+    this.links = links;
     this.launches = launches;
     this.channels = endpoints.channels();
     this.logOffsets = new long[launches.size()];
@@ -166,6 +169,7 @@ abstract class ProcessCluster implements Cluster {
   public final void close() {
     channels.forEach(ManagedChannel::shutdownNow);
     nodes.forEach(ChildProcess::kill);
+    links.close();
   }
 
   /** The first line that {@code program --version} prints, or why it could not be run. */

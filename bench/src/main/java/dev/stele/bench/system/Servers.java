@@ -3,6 +3,7 @@ package dev.stele.bench.system;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -26,6 +27,12 @@ public interface Servers {
    */
   Cluster start(Path directory, int basePort, int nodes, Security security)
       throws IOException, InterruptedException;
+
+  /** The same without security, and with this round trip between any two nodes. */
+  default Cluster startApart(Path directory, int basePort, int nodes, Duration roundTrip)
+      throws IOException, InterruptedException {
+    throw new IOException(name() + " cannot run with a delay between its nodes");
+  }
 
   /**
    * @param settings what differs from the defaults, a line each

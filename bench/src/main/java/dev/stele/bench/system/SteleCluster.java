@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** A cluster of Stele servers, started by a launcher. */
@@ -48,8 +49,8 @@ public final class SteleCluster extends ProcessCluster {
   private final DevPlan plan;
   private final Security security;
 
-  private SteleCluster(List<Launch> launches, DevPlan plan, Security security) {
-    super(launches, Endpoints.of(plan, DevNode::client));
+  private SteleCluster(List<Launch> launches, DevPlan plan, Security security, DelayedLinks links) {
+    super(launches, Endpoints.of(plan, DevNode::client), links);
     this.plan = plan;
     this.security = security;
   }
@@ -64,6 +65,16 @@ public final class SteleCluster extends ProcessCluster {
   public static Cluster start(
       Path launcher, Map<String, String> environment, DevPlan plan, Security security)
       throws IOException {
+    return start(launcher, environment, plan, security, DelayedLinks.none());
+  }
+
+  static Cluster start(
+      Path launcher,
+      Map<String, String> environment,
+      DevPlan plan,
+      Security security,
+      DelayedLinks links)
+      throws IOException {
     plan.saveNodes();
     List<Launch> launches = new ArrayList<>();
     if (security == Security.OPTIONAL_TLS) {
@@ -75,6 +86,9 @@ public final class SteleCluster extends ProcessCluster {
       variables.merge("STELE_JAVA_OPTS", GC_LOG, (given, log) -> log + " " + given);
       variables.put("STELE_NO_BUILD", "1");
       variables.put("STELE_ETCD_LISTEN", node.etcd());
+      if (links.delays()) {
+        variables.put("STELE_CLUSTER_NODES", members(plan, links));
+      }
       if (security == Security.TLS) {
         // Instead of the file's "enforce": without permissions, nothing is checked.
         variables.put("STELE_CLUSTER_AUTH", "");
@@ -90,7 +104,13 @@ public final class SteleCluster extends ProcessCluster {
           List.of(launcher.toString(), "server", "--config", node.config().toString());
       launches.add(new Launch("stele-" + node.id(), command, variables, node.directory()));
     }
-    return new SteleCluster(launches, plan, security).start();
+    return new SteleCluster(launches, plan, security, links).start();
+  }
+
+  private static String members(DevPlan plan, DelayedLinks links) {
+    return plan.all().stream()
+        .map(node -> node.id() + "=" + links.to(node.client()) + "/" + links.to(node.peer()))
+        .collect(Collectors.joining(","));
   }
 
   @Override

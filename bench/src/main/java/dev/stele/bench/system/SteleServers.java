@@ -4,6 +4,7 @@ package dev.stele.bench.system;
 import dev.stele.cli.dev.DevPlan;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -72,11 +73,23 @@ public final class SteleServers implements Servers {
   @Override
   public Cluster start(Path directory, int basePort, int nodes, Security security)
       throws IOException, InterruptedException {
+    return start(directory, basePort, nodes, security, DelayedLinks.none());
+  }
+
+  @Override
+  public Cluster startApart(Path directory, int basePort, int nodes, Duration roundTrip)
+      throws IOException, InterruptedException {
+    return start(directory, basePort, nodes, Security.NONE, new DelayedLinks(roundTrip));
+  }
+
+  private Cluster start(
+      Path directory, int basePort, int nodes, Security security, DelayedLinks links)
+      throws IOException, InterruptedException {
     Path launcher = installation.update(environment);
     String version = ProcessCluster.version(launcher);
     DevPlan plan =
         DevPlan.create(directory, nodes, basePort, security.requiresTls()).withRelays(relays);
-    Cluster cluster = SteleCluster.start(launcher, environment, plan, security);
+    Cluster cluster = SteleCluster.start(launcher, environment, plan, security, links);
     long pid = cluster.pids().get(0);
     Installation.Jvm jvm = installation.inspect(pid, environment);
     List<String> arguments =

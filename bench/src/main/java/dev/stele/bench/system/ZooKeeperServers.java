@@ -76,7 +76,7 @@ public record ZooKeeperServers() implements Servers {
     private final Endpoints endpoints;
 
     Ensemble(List<Launch> launches, Endpoints endpoints) {
-      super(launches, endpoints);
+      super(launches, endpoints, DelayedLinks.none());
       this.endpoints = endpoints;
     }
 

@@ -11,6 +11,7 @@ import dev.stele.bench.system.Servers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -38,6 +39,7 @@ final class ComparisonTest {
   private static final class FakeServers implements Servers {
     final List<FakeCluster> started = new ArrayList<>();
     final String name;
+    final List<Duration> roundTrips = new ArrayList<>();
     boolean failsToStart;
 
     FakeServers(String name) {
@@ -68,6 +70,13 @@ final class ComparisonTest {
       Files.createDirectories(directory);
       started.add(new FakeCluster());
       return started.get(started.size() - 1);
+    }
+
+    @Override
+    public Cluster startApart(Path directory, int basePort, int nodes, Duration roundTrip)
+        throws IOException {
+      roundTrips.add(roundTrip);
+      return start(directory, basePort, nodes, Security.NONE);
     }
   }
 
@@ -116,6 +125,16 @@ final class ComparisonTest {
         .allMatch(Results::partial)
         .extracting(each -> each.samples().size())
         .containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void rowsWithADelayHaveClustersOfTheirOwnAndTheSameClient() {
+    run(1, List.of(Row.GET_1, Row.DELAY_GET_16), "stele", "stele-etcd-protocol", "etcd");
+
+    assertThat(steps)
+        .endsWith("warm-up", "stele-etcd-protocol delay-get-16", "warm-up", "etcd delay-get-16");
+    assertThat(stele.started).hasSize(2);
+    assertThat(stele.roundTrips).containsExactly(Duration.ofMillis(60));
   }
 
   @Test

@@ -23,7 +23,8 @@ public record DevNode(String id, int port, Path directory) {
     return HOST + port;
   }
 
-  String peer() {
+  /** Its Raft listener. */
+  public String peer() {
     return HOST + (port + 1);
   }
 
