@@ -107,6 +107,12 @@ public final class JepsenCommand {
         description = "A bug to inject into the servers.")
     private @Nullable String mutant;
 
+    @Option(
+        names = "--mixed-with",
+        paramLabel = "LAUNCHER",
+        description = "Starts every second node.")
+    private @Nullable Path mixedWith;
+
     @Override
     int run() throws IOException, InterruptedException {
       if (!Sandbox.isInside(terminal().environment())) {
@@ -122,7 +128,9 @@ public final class JepsenCommand {
               mutant == null ? Map.of() : Activation.environment(Mutant.named(mutant), kept),
               this::note);
       try {
-        run.run(cells.stream().map(CellPlan::parse).toList());
+        run.run(
+            cells.stream().map(CellPlan::parse).toList(),
+            mixedWith == null ? launcher() : mixedWith);
       } catch (IOException broken) {
         note(String.valueOf(broken.getMessage()));
         return ExitCode.UNAVAILABLE;

@@ -141,6 +141,14 @@ public final class JepsenRunCommand extends SandboxCommand {
   private boolean oneFollower;
 
   @Option(
+      names = "--mixed-with",
+      paramLabel = "LAUNCHER",
+      description =
+          "Start every second node with this 'stele' script of another release, as in the middle"
+              + " of a rolling upgrade.")
+  private @Nullable Path mixedWith;
+
+  @Option(
       names = "--protocol",
       paramLabel = "NAME",
       description =
@@ -181,12 +189,12 @@ public final class JepsenRunCommand extends SandboxCommand {
     reportMissing(sandbox);
     Path folder = terminal().resolve(out);
     Path launcher = launcher();
-    Campaign campaign =
-        new Campaign(
-            folder,
-            sandbox,
-            List.of(launcher.toString(), "jepsen", "inside", folder.toString()),
-            this::note);
+    List<String> inside =
+        new ArrayList<>(List.of(launcher.toString(), "jepsen", "inside", folder.toString()));
+    if (mixedWith != null) {
+      inside.add("--mixed-with=" + otherLauncher(mixedWith));
+    }
+    Campaign campaign = new Campaign(folder, sandbox, inside, this::note);
     Path report = folder.resolve("report.html");
     Map<String, String> about = about(again(cells.get(0).seed()), launcher);
     List<CellResult> results =
@@ -196,6 +204,19 @@ public final class JepsenRunCommand extends SandboxCommand {
     Files.writeString(report, Report.of(results, about));
     note("written to " + report);
     return code(results.stream().map(CellResult::verdict).max(Enum::compareTo).orElseThrow());
+  }
+
+  private Path otherLauncher(Path given) {
+    if (all) {
+      // A resumed campaign would take the results of one kind of cluster for those of the other.
+      throw CliException.badInput("--mixed-with", "cannot be combined with --long");
+    }
+    Path script = terminal().resolve(given);
+    if (!Files.isRegularFile(script) || !Files.isExecutable(script)) {
+      throw CliException.badInput(
+          "--mixed-with", script + " is not an executable file; name the other release's 'stele'");
+    }
+    return script;
   }
 
   private void requireOptionsOfOneMode() {
@@ -347,6 +368,7 @@ public final class JepsenRunCommand extends SandboxCommand {
     command.append(protocol == Protocol.STELE ? "" : " --protocol " + protocol.id());
     command.append(secure ? " --secure" : "");
     command.append(oneFollower ? " --one-follower" : "");
+    command.append(mixedWith == null ? "" : " --mixed-with " + mixedWith);
     command.append(faults == null ? "" : " --fault " + faults);
     command.append(duration == null ? "" : " --duration " + duration.toSeconds() + "s");
     return command.append(" --seed ").append(from).toString();

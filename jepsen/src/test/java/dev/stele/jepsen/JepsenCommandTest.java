@@ -53,6 +53,16 @@ final class JepsenCommandTest {
   }
 
   @Test
+  void aMixedClusterNeedsTheOtherLauncher() {
+    CliRun cli = new CliRun(JepsenCommand::commands);
+    cli.environment.put("STELE_LAUNCHER", "stele");
+    var result = cli.run("jepsen", "run", "--loopback", "--mixed-with=/no/such/stele");
+
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).contains("stele is not an executable file");
+  }
+
+  @Test
   void livenessRejectsBadOptionsBeforeItStartsAnything() {
     for (String option : List.of("--duration=0s", "--bound=25h", "--server=/no/such/stele")) {
       var result = new CliRun(JepsenCommand::commands).run("jepsen", "liveness", option);

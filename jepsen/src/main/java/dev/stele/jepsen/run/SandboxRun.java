@@ -88,9 +88,11 @@ public final class SandboxRun {
   /**
    * Executes as many of the first test runs as can share a cluster.
    *
+   * @param secondLauncher starts every second node; this build's, or that of another release
    * @throws IOException if the cluster cannot be started, or a test run broke it
    */
-  public void run(List<CellPlan> cells) throws IOException, InterruptedException {
+  public void run(List<CellPlan> cells, Path secondLauncher)
+      throws IOException, InterruptedException {
     List<CellPlan> together = together(cells);
     boolean hasRelays = together.get(0).fault().needsRelays();
     SandboxCluster cluster =
@@ -108,7 +110,8 @@ public final class SandboxRun {
                 together.get(0).fault().needsStubbornNode(),
                 together.get(0).isSecure(),
                 together.get(0).protocol() == Protocol.ETCD),
-            together.get(0).nodes() + 1 + (hasRelays ? SandboxCluster.RELAYS : 0));
+            together.get(0).nodes() + 1 + (hasRelays ? SandboxCluster.RELAYS : 0),
+            secondLauncher);
     cluster.start();
     NodeJvm jvm = NodeJvm.of(cluster.nodes().get(0).pid());
     progress.accept("the nodes run on " + jvm.summary());

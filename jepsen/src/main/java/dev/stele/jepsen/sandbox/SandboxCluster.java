@@ -53,6 +53,7 @@ public final class SandboxCluster {
   private static final String PRELOAD = "LD_PRELOAD";
 
   private final Plan plan;
+  private final Path secondLauncher;
   private final Network network;
   private final Optional<WallClocks> clocks;
   private final Optional<Syncs> syncs;
@@ -64,11 +65,13 @@ public final class SandboxCluster {
 
   private SandboxCluster(
       Plan plan,
+      Path secondLauncher,
       Network network,
       Optional<WallClocks> clocks,
       Optional<Syncs> syncs,
       Optional<Certificates> certificates) {
     this.plan = plan;
+    this.secondLauncher = secondLauncher;
     this.network = network;
     this.clocks = clocks;
     this.syncs = syncs;
@@ -123,6 +126,12 @@ public final class SandboxCluster {
 
   /** The same with this many network addresses, for the founders and all newcomers. */
   public static SandboxCluster create(Plan plan, int addresses) throws IOException {
+    return create(plan, addresses, plan.launcher());
+  }
+
+  /** The same, but the founders with even numbers are started by another release's launcher. */
+  public static SandboxCluster create(Plan plan, int addresses, Path secondLauncher)
+      throws IOException {
     Network network = Network.create(addresses, plan.surroundings());
     Path folder = Sandbox.root(plan.surroundings());
     Files.createDirectories(plan.logs());
@@ -136,7 +145,8 @@ public final class SandboxCluster {
         plan.secure()
             ? Optional.of(new Certificates(NAME, folder.resolve("certificates")))
             : Optional.empty();
-    SandboxCluster cluster = new SandboxCluster(plan, network, clocks, syncs, certificates);
+    SandboxCluster cluster =
+        new SandboxCluster(plan, secondLauncher, network, clocks, syncs, certificates);
     String members =
         IntStream.rangeClosed(1, plan.size())
             .mapToObj(number -> cluster.member("n" + number, number))
@@ -269,7 +279,8 @@ public final class SandboxCluster {
 
   private ServerNode node(int number, String id, Path data, List<String> membership)
       throws IOException {
-    List<String> command = new ArrayList<>(List.of(plan.launcher().toString(), "server"));
+    Path launcher = number % 2 == 0 && number <= plan.size() ? secondLauncher : plan.launcher();
+    List<String> command = new ArrayList<>(List.of(launcher.toString(), "server"));
     command.addAll(flags(number, id, data, membership));
     return new ServerNode(
         number,
