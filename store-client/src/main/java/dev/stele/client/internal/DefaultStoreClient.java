@@ -67,6 +67,7 @@ import dev.stele.client.internal.transport.ChannelFactory;
 import dev.stele.client.internal.transport.DiscoveredNodes;
 import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.NearbyNode;
 import dev.stele.client.internal.transport.NettyChannels;
 import dev.stele.client.internal.transport.Route;
 import dev.stele.client.internal.watch.Watches;
@@ -94,10 +95,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** The client. It wires up its components and sends administrative requests itself. */
 public final class DefaultStoreClient implements StoreClient, Cluster {
@@ -549,18 +552,12 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
         Scheduler scheduler,
         Scheduler leaseScheduler) {
       RpcClient rpcClient = client.rpcClient;
-      Incarnations incarnations = new Incarnations(scheduler);
-      // Watches have their own connections: a full stream, or the search for a node, must not
-      // disturb requests, and they must not disturb watches.
+      WatchFactory factory =
+          new WatchFactory(
+              settings, nodes, rpcClient.nearby(), streams, scheduler, new Incarnations(scheduler));
       BiFunction<EpochTracker, Duration, Watches> ownWatches =
           (history, maxBackoff) ->
-              new Watches(
-                  new Endpoints(settings.endpoints(), nodes, streams, scheduler),
-                  history,
-                  scheduler,
-                  incarnations,
-                  settings.watchExecutor().orElse(null),
-                  maxBackoff);
+              factory.open(history, settings.watchExecutor().orElse(null), maxBackoff);
       this.watches = ownWatches.apply(rpcClient.epochs(), Duration.ZERO);
       this.replicas =
           new Replicas(
@@ -579,12 +576,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
               callbackScheduler);
       this.locks = new Locks(leases, client.facts, callbackScheduler);
       // Not on the user's watch executor, whose threads may be the ones that wait.
-      Endpoints waiters = new Endpoints(settings.endpoints(), nodes, streams, scheduler);
-      this.queues =
-          new TicketQueues(
-              locks,
-              new Watches(
-                  waiters, rpcClient.epochs(), scheduler, incarnations, null, Duration.ZERO));
+      this.queues = new TicketQueues(locks, factory.open(rpcClient.epochs(), null, Duration.ZERO));
       rpcClient.outages().onOutage(locks::reportOutage);
       this.services = new DefaultServices(client.facts, watches, callbackScheduler);
       this.claims = new DefaultClaims(rpcClient, client.facts, watches, callbackScheduler);
@@ -609,6 +601,23 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       watches.close();
       replicas.close();
       informers.close();
+    }
+  }
+
+  /**
+   * Watches have their own connections: a full stream, or the search for a node, must not disturb
+   * requests, and they must not disturb watches.
+   */
+  private record WatchFactory(
+      ClientSettings settings,
+      DiscoveredNodes nodes,
+      NearbyNode nearby,
+      ChannelFactory streams,
+      Scheduler scheduler,
+      Incarnations incarnations) {
+    Watches open(EpochTracker history, @Nullable Executor listeners, Duration maxBackoff) {
+      Endpoints own = new Endpoints(settings.endpoints(), nodes, streams, scheduler);
+      return new Watches(own, nearby, history, scheduler, incarnations, listeners, maxBackoff);
     }
   }
 }

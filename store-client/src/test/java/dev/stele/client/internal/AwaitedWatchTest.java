@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.client.StoreClient;
 import dev.stele.client.informer.Informer;
+import dev.stele.client.internal.transport.BoundChannel;
 import dev.stele.client.kind.Kinds;
 import java.time.Duration;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -69,6 +71,22 @@ final class AwaitedWatchTest {
     begin("member");
     cluster.time.advance(Duration.ofMillis(2_600));
     assertThat(nodes).allSatisfy(node -> assertThat(node.watches.streams).hasSize(1));
+  }
+
+  @Test
+  void staysAtANodeWhoseRoundTripExceedsTheStallTimeout() {
+    FakeLoop loop = new FakeLoop(cluster.time);
+    BalancedCluster far =
+        new BalancedCluster(cluster.time, new Random(1), Duration.ofSeconds(2).toNanos(), loop);
+    ClientSettings settings = cluster.settings("balancer:1");
+    try (StoreClient slow =
+        new DefaultStoreClient(
+            settings, endpoint -> new BoundChannel(far.channel(), loop), cluster.time)) {
+      CompletableFuture<?> wait = slow.informer().select(Kinds.raw("x"), "").start().atLeast(11);
+      cluster.time.advance(Duration.ofSeconds(20));
+      assertThat(wait).isNotDone();
+      assertThat(far.connections()).isEqualTo(1);
+    }
   }
 
   @Test

@@ -2,6 +2,7 @@
 package dev.stele.client.internal;
 
 import dev.stele.client.error.Reason;
+import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.proto.v1.AcquireLeaseRequest;
 import dev.stele.proto.v1.AcquireLeaseResponse;
 import dev.stele.proto.v1.AnswerBatch;
@@ -55,7 +56,7 @@ final class BalancedCluster {
   private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
   private static final WatchEvent EVENT = FakeWatches.put(1, "x/a", 48 << 10);
 
-  private final SimulatedTime time;
+  private final Scheduler time;
   private final Random random;
   private final long delayNanos;
   private final Executor process;
@@ -66,13 +67,14 @@ final class BalancedCluster {
   private long brokenNanos;
   private long epoch = 1;
   private long revision = 1;
+  private int connections;
 
   private record Lease(long ttlMillis, long endNanos) {}
 
   /**
    * @param process runs what arrives at the client
    */
-  BalancedCluster(SimulatedTime time, Random random, long roundTripNanos, Executor process) {
+  BalancedCluster(Scheduler time, Random random, long roundTripNanos, Executor process) {
     this.time = time;
     this.random = random;
     this.delayNanos = roundTripNanos / 2;
@@ -81,6 +83,11 @@ final class BalancedCluster {
 
   long revision() {
     return revision;
+  }
+
+  /** How many connections the client has opened. */
+  int connections() {
+    return connections;
   }
 
   boolean holds(long token) {
@@ -154,6 +161,7 @@ final class BalancedCluster {
       if (connection == null) {
         Connection opened = new Connection();
         connection = opened;
+        connections++;
         time.schedule(4 * delayNanos, () -> process.execute(() -> established(opened)));
       }
       return connection;

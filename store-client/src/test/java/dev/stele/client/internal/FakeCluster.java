@@ -95,20 +95,22 @@ final class FakeCluster implements AutoCloseable {
     servers.remove(endpoint).shutdownNow().awaitTermination();
   }
 
+  ClientSettings settings(String... endpoints) {
+    return new ClientSettings(
+        List.of(endpoints),
+        requestTimeout,
+        Duration.ofSeconds(1),
+        budget,
+        sessions,
+        discovery,
+        seen("a callback", callbacks),
+        Optional.of(seen("a listener", watches)),
+        observations,
+        Optional.empty());
+  }
+
   StoreClient client(String... endpoints) {
-    ClientSettings settings =
-        new ClientSettings(
-            List.of(endpoints),
-            requestTimeout,
-            Duration.ofSeconds(1),
-            budget,
-            sessions,
-            discovery,
-            seen("a callback", callbacks),
-            Optional.of(seen("a listener", watches)),
-            observations,
-            Optional.empty());
-    StoreClient client = new DefaultStoreClient(settings, this::open, time);
+    StoreClient client = new DefaultStoreClient(settings(endpoints), this::open, time);
     clients.add(client);
     return client;
   }

@@ -23,6 +23,8 @@ import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.ResponseHeader;
+import dev.stele.proto.v1.RevisionRequest;
+import dev.stele.proto.v1.RevisionResponse;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.StatusResponse;
 import dev.stele.proto.v1.TxnRequest;
@@ -58,6 +60,14 @@ final class FakeNode {
 
   /** What a key stands for, where a test has a state of its own. */
   volatile @Nullable Function<String, Optional<Fact>> state;
+
+  /** The addresses that it names in a hello. */
+  volatile List<String> endpoints = List.of();
+
+  /** What becomes of hellos, and of other calls, when their script is empty. Null for success. */
+  volatile @Nullable Reply usualHello;
+
+  volatile @Nullable Reply usual;
 
   /** What becomes of a call. */
   sealed interface Reply {
@@ -109,6 +119,11 @@ final class FakeNode {
     return this;
   }
 
+  FakeNode delaysHello(FakeScheduler time, long millis) {
+    helloScript.add(new Reply.Delayed(time, millis, null));
+    return this;
+  }
+
   FakeNode isSilent() {
     script.add(Reply.Silence.INSTANCE);
     return this;
@@ -132,6 +147,10 @@ final class FakeNode {
     return hellos.size();
   }
 
+  long calls(Class<? extends Message> type) {
+    return received.stream().filter(type::isInstance).count();
+  }
+
   <M extends Message> M received(int index, Class<M> type) {
     return type.cast(received.get(index));
   }
@@ -150,7 +169,8 @@ final class FakeNode {
 
   <A extends Message> void reply(Message request, StreamObserver<A> observer, Message success) {
     received.add(request);
-    reply(script.poll(), observer, success);
+    Reply scripted = script.poll();
+    reply(scripted == null ? usual : scripted, observer, success);
   }
 
   @SuppressWarnings("unchecked") // a script that answers with another type fails its test
@@ -239,6 +259,11 @@ final class FakeNode {
     }
 
     @Override
+    public void revision(RevisionRequest request, StreamObserver<RevisionResponse> observer) {
+      reply(request, observer, RevisionResponse.newBuilder().setHeader(header).build());
+    }
+
+    @Override
     public void history(HistoryRequest request, StreamObserver<HistoryResponse> observer) {
       reply(request, observer, HistoryResponse.newBuilder().setHeader(header).build());
     }
@@ -258,7 +283,11 @@ final class FakeNode {
     @Override
     public void hello(HelloRequest request, StreamObserver<HelloResponse> observer) {
       hellos.add(request);
-      reply(helloScript.poll(), observer, HelloResponse.newBuilder().setHeader(header).build());
+      Reply scripted = helloScript.poll();
+      reply(
+          scripted == null ? usualHello : scripted,
+          observer,
+          HelloResponse.newBuilder().setHeader(header).addAllEndpoints(endpoints).build());
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.stele.client.internal.call.SessionPool.SessionSequence;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.NearbyNode;
 import dev.stele.client.internal.transport.OutgoingCall;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
@@ -21,6 +22,9 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
 
   /** Whether a later attempt was sent to take its place at the same node. */
   boolean refreshed;
+
+  /** Set if this is a read at a nearby follower, in place of the leader. */
+  NearbyNode.@Nullable Choice nearby;
 
   private Attempt(
       Request<Q, A, R> request,

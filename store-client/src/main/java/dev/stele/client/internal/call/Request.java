@@ -14,6 +14,7 @@ import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.NearbyNode;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
 import dev.stele.client.internal.transport.Route;
@@ -80,6 +81,9 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** The interval between refreshes; 0 for none. Set before the first attempt. */
   long refreshNanos;
+
+  /** Whether the first attempt may go to a nearby follower. Set before it. */
+  boolean mayReadNearby;
 
   private final SynchronizationContext steps =
       new SynchronizationContext((thread, fault) -> fail(fault));
@@ -210,7 +214,47 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
       return;
     }
     attempts++;
-    start(retries.next(now), now);
+    NearbyNode.Choice near =
+        mayReadNearby && attempts == 1 ? rpcClient.nearby().forRead(now) : null;
+    if (near == null) {
+      start(retries.next(now), now);
+    } else {
+      startNearby(near, now);
+    }
+  }
+
+  private void startNearby(NearbyNode.Choice near, long now) {
+    Attempt<Q, A, R> attempt = Attempt.of(this, near.endpoint(), rpcClient.epochs().known(), null);
+    attempt.nearby = near;
+    inFlight.add(attempt);
+    current = attempt;
+    attempt.start(now, deadlineNanos - now, deadlineNanos - now);
+    rpcClient
+        .scheduler()
+        .schedule(
+            Math.min(near.patienceNanos(), stallNanos),
+            () -> execute(() -> nearbyOverdue(attempt)));
+  }
+
+  /** The attempt at the leader is no retry: a read must not fail because of a follower. */
+  private void nearbyOverdue(Attempt<Q, A, R> attempt) {
+    if (attempt == current) {
+      rpcClient.nearby().leave(attempt.endpoint(), "it did not answer a read in time");
+      tryNext();
+    }
+  }
+
+  private void nearbyFailed(Attempt<Q, A, R> attempt, CallFailure failure) {
+    inFlight.remove(attempt);
+    if (failure.isOutage() || failure.exception() instanceof LimitExceededException) {
+      rpcClient
+          .nearby()
+          .leave(attempt.endpoint(), String.valueOf(failure.exception().getMessage()));
+    }
+    if (attempt == current || phase == Phase.DRAINING) {
+      lastFailure = lastFailure == null ? failure : lastFailure;
+      tryNext();
+    }
   }
 
   private void start(EndpointConnection endpoint, long now) {
@@ -302,6 +346,9 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
       return;
     }
     end();
+    if (mayReadNearby) {
+      rpcClient.nearby().read(attempt.nearby, now - attempt.startedNanos(), now);
+    }
     rpcCall.timing().answered(attempt.startedNanos());
     completeWith(() -> read(endpoint, header, message), callbacks);
   }
@@ -410,6 +457,10 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   }
 
   private void handleFailure(Attempt<Q, A, R> attempt, CallFailure failure) {
+    if (attempt.nearby != null) {
+      nearbyFailed(attempt, failure);
+      return;
+    }
     List<Attempt<Q, A, R>> older = List.copyOf(inFlight.subList(0, inFlight.indexOf(attempt)));
     inFlight.remove(attempt);
     boolean wasCurrent = attempt == current;

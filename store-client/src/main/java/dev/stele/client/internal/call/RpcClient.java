@@ -9,6 +9,7 @@ import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.NearbyNode;
 import dev.stele.client.internal.transport.TokenBucket;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
@@ -36,6 +37,7 @@ public final class RpcClient implements AutoCloseable {
   private final Endpoints endpoints;
   private final Scheduler scheduler;
   private final EpochTracker epochs = new EpochTracker();
+  private final NearbyNode nearby;
   private final TokenBucket retryBudget;
   private final RequestMetrics metrics;
   private final CallbackExecutor callbacks;
@@ -57,6 +59,7 @@ public final class RpcClient implements AutoCloseable {
     this.grants = new PendingGrants(releases, scheduler);
     this.endpoints = endpoints;
     this.scheduler = scheduler;
+    this.nearby = new NearbyNode(endpoints, epochs, scheduler);
     this.retryBudget = new TokenBucket(settings.retryBudget(), scheduler.nanoTime());
     this.metrics = new RequestMetrics(settings.observationRegistry());
     this.callbacks = CallbackExecutor.of(settings.callbackExecutor());
@@ -73,6 +76,13 @@ public final class RpcClient implements AutoCloseable {
   /** Sends a request. */
   public <Q, A, R> CompletableFuture<R> call(RpcCall<Q, A, R> rpcCall) {
     return send(request(rpcCall, timeoutNanos, stallNanos(), writeQueue));
+  }
+
+  /** Sends a small read. If it is linearizable, it may go to a nearby follower. */
+  public <Q, A, R> CompletableFuture<R> read(RpcCall<Q, A, R> rpcCall) {
+    Request<Q, A, R> request = request(rpcCall, timeoutNanos, stallNanos(), writeQueue);
+    request.mayReadNearby = rpcCall.monotonic();
+    return send(request);
   }
 
   /** Sends a request that gives up a lease or a claim, which closing and exiting wait for. */
@@ -143,6 +153,10 @@ public final class RpcClient implements AutoCloseable {
   /** The cluster and the epoch that this client reads from. */
   public EpochTracker epochs() {
     return epochs;
+  }
+
+  public NearbyNode nearby() {
+    return nearby;
   }
 
   /** Runs callbacks of users. */

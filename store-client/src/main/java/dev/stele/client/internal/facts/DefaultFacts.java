@@ -109,7 +109,7 @@ public final class DefaultFacts implements Facts {
 
   @Override
   public <T> CompletableFuture<Got<T>> get(FactKey<T> key, ReadMode mode) {
-    return rpcClient.call(
+    return rpcClient.read(
         new RpcCall<>(
             ReadMethods.GET,
             Reads.route(mode),
@@ -176,7 +176,7 @@ public final class DefaultFacts implements Facts {
   }
 
   private CompletableFuture<RevisionTime> revision(RevisionRequest request, ReadMode mode) {
-    return rpcClient.call(
+    return rpcClient.read(
         new RpcCall<>(
             RevisionMethods.REVISION,
             Reads.route(mode),

@@ -70,6 +70,8 @@ public final class EndpointConnection {
   /** When the connection was opened, or last served a call. */
   private volatile long usefulNanos;
 
+  private volatile long roundTripNanos;
+
   private volatile boolean wrong;
   private volatile boolean failing;
   private long failingSinceNanos;
@@ -140,9 +142,27 @@ public final class EndpointConnection {
     return open().channel.getState(false) == ConnectivityState.CONNECTING;
   }
 
-  /** Makes a gRPC call. It fails at once if the endpoint cannot be reached. */
+  /** Whether a call can be sent without connecting first. */
+  public boolean isConnected() {
+    return open().channel.getState(false) == ConnectivityState.READY;
+  }
+
+  /** The last measured round trip, or the time that connecting took; 0 if unknown. */
+  public long roundTripNanos() {
+    return roundTripNanos;
+  }
+
+  public void measuredRoundTrip(long nanos) {
+    roundTripNanos = nanos;
+  }
+
+  /**
+   * Makes a gRPC call. It fails at once if the endpoint cannot be reached. While one of its
+   * messages is arriving slowly, the calls that queue behind it do not stall.
+   */
   public <Q, A> ClientCall<Q, A> newCall(MethodDescriptor<Q, A> method, CallOptions options) {
-    return newCall(open().channel, method, options);
+    Open there = open();
+    return newCall(there.channel, method, options.withStreamTracerFactory(there.stalls));
   }
 
   private <Q, A> ClientCall<Q, A> newCall(
@@ -247,6 +267,14 @@ public final class EndpointConnection {
   public void unserved(long sinceNanos, long limitNanos) {
     Open there = open;
     if (there != null && isDueForReconnect(there.channel.getState(false), sinceNanos, limitNanos)) {
+      rest();
+    }
+  }
+
+  /** Closes the connection once its calls have ended. The next call opens a new one. */
+  void rest() {
+    Open there = open;
+    if (there != null) {
       forEachChannel(ManagedChannel::enterIdle);
       there.together.rotate();
     }

@@ -141,6 +141,19 @@ public final class Endpoints {
     return all;
   }
 
+  /** Whether the cluster has named more than one node. A relay names only itself. */
+  boolean hasDiscoveredSeveral() {
+    return nodes.addresses().size() > 1;
+  }
+
+  /**
+   * The endpoints that are worth measuring. The addresses that the cluster names are among them
+   * only if the leader is reached at one: behind a proxy they may not even resolve.
+   */
+  List<EndpointConnection> reachableLike(EndpointConnection leading) {
+    return nodes.addresses().contains(leading.address()) ? all() : configured;
+  }
+
   /**
    * A leader whose address only the cluster has named gets one chance while a configured endpoint
    * works. Behind a tunnel, each further attempt would cost a connect timeout.
@@ -273,7 +286,7 @@ public final class Endpoints {
     }
   }
 
-  private @Nullable EndpointConnection learned(String address) {
+  @Nullable EndpointConnection learned(String address) {
     EndpointConnection endpoint = byAddress.get(address);
     return endpoint != null || !HostPort.isEndpoint(address) ? endpoint : learn(address);
   }

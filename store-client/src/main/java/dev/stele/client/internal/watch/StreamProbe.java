@@ -18,13 +18,14 @@ final class StreamProbe extends OutgoingCall<HelloRequest, HelloResponse> {
   /** A stream is probed once its node has sent nothing for this long. */
   static final long QUIET_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-  /** About the default stall timeout of a request. */
+  /** About the default stall timeout of a request. Two round trips are added to it. */
   private static final long STALL_NANOS = TimeUnit.MILLISECONDS.toNanos(1_500);
 
   private static final int MAX_DOUBLINGS = 4;
 
   private final WatchStream stream;
   private final WatchConnection connection;
+  private final long beganNanos;
 
   StreamProbe(WatchStream stream, WatchConnection connection) {
     super(
@@ -35,11 +36,14 @@ final class StreamProbe extends OutgoingCall<HelloRequest, HelloResponse> {
         HelloRequest.newBuilder().setHeader(stream.sentUnder().header()).build());
     this.stream = stream;
     this.connection = connection;
+    this.beganNanos = connection.scheduler().nanoTime();
   }
 
   /** The timeout grows, because on a slow link the response may queue behind a large message. */
   void send() {
-    long stallNanos = STALL_NANOS << Math.min(connection.stalledProbes, MAX_DOUBLINGS);
+    long stallNanos =
+        (STALL_NANOS << Math.min(connection.stalledProbes, MAX_DOUBLINGS))
+            + 2 * stream.endpoint().roundTripNanos();
     stream.endpoint().send(this, 2 * stallNanos, stallNanos);
   }
 
@@ -50,6 +54,7 @@ final class StreamProbe extends OutgoingCall<HelloRequest, HelloResponse> {
 
   @Override
   protected void answered(ResponseHeader shared, HelloResponse answer) {
+    stream.endpoint().measuredRoundTrip(connection.scheduler().nanoTime() - beganNanos);
     connection.execute(() -> stream.probeEnded(this));
   }
 

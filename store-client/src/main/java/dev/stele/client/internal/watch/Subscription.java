@@ -212,6 +212,15 @@ public final class Subscription {
     return handle.isAwaited();
   }
 
+  /** A named watcher stays, because waits for its reports would miss it while it moves. */
+  boolean isMovable() {
+    return isLive() && spec.name() == null;
+  }
+
+  long quietNanos(long nowNanos) {
+    return nowNanos - contactNanos;
+  }
+
   void wasSilent() {
     silences++;
   }
@@ -428,7 +437,7 @@ public final class Subscription {
     }
     carrier.forget(id);
     RetryDecision decision = RetryDecision.on(problem);
-    if (decision == RetryDecision.ELSEWHERE) {
+    if (decision == RetryDecision.ELSEWHERE || connection.isNearbyNodeFull(problem)) {
       carrier.broken(problem);
       return;
     }
@@ -496,7 +505,7 @@ public final class Subscription {
     }
   }
 
-  private void detach() {
+  void detach() {
     WatchStream carrier = stream;
     stream = null;
     created = false;

@@ -21,7 +21,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Watches that share one stream, to a fixed node or to any available one. When the stream breaks,
@@ -30,11 +32,20 @@ import java.util.function.Supplier;
 final class WatchConnection extends ReconnectingStream<WatchStream> {
   private static final Log LOG = Log.of(WatchConnection.class);
 
+  /** A watch moves only with a position this recent, so that no compaction has passed it. */
+  private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   private final SynchronizationContext context;
   private final Set<Subscription> members = new LinkedHashSet<>();
   private final Executor listeners;
   private final Supplier<RetryPolicy> policies;
   private final WatchConnection shared;
+
+  /** Null for watches of a fixed node, and for a stream of one watch. */
+  private final @Nullable NearbyPreference nearby;
+
+  /** Whether the last stream would have gone to another node without that preference. */
+  private boolean redirected;
 
   /** Streams of one watch each, whose listener is too slow for its initial state. */
   private final Set<WatchConnection> dedicated = new LinkedHashSet<>();
@@ -49,12 +60,14 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
       EpochTracker epochs,
       Scheduler scheduler,
       Supplier<RetryPolicy> policies,
-      Executor listeners) {
+      Executor listeners,
+      @Nullable NearbyPreference nearby) {
     super("watches", epochs, scheduler, policies.get());
     this.policies = policies;
     this.listeners = listeners;
     this.context = new SynchronizationContext(this::fault);
     this.shared = this;
+    this.nearby = nearby;
   }
 
   private WatchConnection(WatchConnection shared) {
@@ -63,6 +76,7 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
     this.listeners = shared.listeners;
     this.context = shared.context;
     this.shared = shared;
+    this.nearby = null;
   }
 
   /** The stream that watches share. It may be this one. */
@@ -116,7 +130,33 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
 
   @Override
   protected WatchStream newCall(EndpointConnection endpoint) {
-    return new WatchStream(this, endpoint);
+    EndpointConnection near = nearby == null ? null : nearby.node(scheduler().nanoTime());
+    redirected = near != null && near != endpoint;
+    return new WatchStream(this, near == null ? endpoint : near);
+  }
+
+  /** Moves the watches to the nearby node, if they are elsewhere and can. Returns whether so. */
+  boolean movesNearby(WatchStream stream, long now) {
+    EndpointConnection near = nearby == null ? null : nearby.node(now);
+    if (near == null
+        || near == stream.endpoint()
+        || !members.stream().allMatch(Subscription::isMovable)) {
+      return false;
+    }
+    List<Subscription> quiet =
+        members.stream().filter(watch -> watch.quietNanos(now) > RECENT_NANOS).toList();
+    quiet.forEach(Subscription::requestProgress);
+    if (quiet.isEmpty()) {
+      end();
+      members.forEach(Subscription::detach);
+      resume();
+    }
+    return quiet.isEmpty();
+  }
+
+  /** All clients of a zone prefer one node, and its limits must not fail their watches. */
+  boolean isNearbyNodeFull(SteleException refusal) {
+    return redirected && refusal instanceof LimitExceededException;
   }
 
   @Override
@@ -135,12 +175,17 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   @Override
   protected boolean isWorthRetrying(CallFailure failure) {
     RetryDecision decision = RetryDecision.on(failure.exception());
-    return decision == RetryDecision.ELSEWHERE || decision == RetryDecision.LATER;
+    return decision == RetryDecision.ELSEWHERE
+        || decision == RetryDecision.LATER
+        || isNearbyNodeFull(failure.exception());
   }
 
   @Override
   protected void onBroken(WatchStream call, CallFailure failure) {
     boolean retried = isWorthRetrying(failure);
+    if (nearby != null) {
+      nearby.failed(call.endpoint(), failure, scheduler().nanoTime());
+    }
     for (Subscription watch : List.copyOf(members)) {
       watch.streamBroken(failure.exception(), retried);
     }

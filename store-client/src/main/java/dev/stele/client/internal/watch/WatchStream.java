@@ -77,6 +77,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   private int requested;
   private boolean wasFull;
   private boolean opened;
+  private boolean connects;
   private long startedNanos;
   private long heardNanos;
 
@@ -96,6 +97,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     startedNanos = connection.scheduler().nanoTime();
     readingNanos = startedNanos;
     heardNanos = startedNanos;
+    connects = !endpoint().isConnected();
     super.start();
     pump();
     check(MIN_CHECK_NANOS);
@@ -156,6 +158,10 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
 
   @Override
   protected void ready() {
+    if (connects) {
+      connects = false;
+      endpoint().measuredRoundTrip(connection.scheduler().nanoTime() - startedNanos);
+    }
     opened = true;
     byId.values().forEach(Subscription::sendReports);
   }
@@ -264,8 +270,10 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     }
     wasFull = unconsumedBytes >= MAX_UNCONSUMED_BYTES;
     List.copyOf(byId.values()).forEach(watch -> watch.checkLag(now));
-    probeIfAwaited(now);
-    checkSilence(now);
+    if (!connection.movesNearby(this, now)) {
+      probeIfAwaited(now);
+      checkSilence(now);
+    }
   }
 
   private void probeIfAwaited(long now) {

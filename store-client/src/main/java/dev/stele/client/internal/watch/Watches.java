@@ -13,6 +13,7 @@ import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.NearbyNode;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
 import java.time.Duration;
@@ -32,6 +33,7 @@ public final class Watches implements AutoCloseable {
   public static final Duration DEFAULT_PROGRESS = Duration.ofSeconds(10);
 
   private final Endpoints endpoints;
+  private final NearbyNode nearby;
   private final EpochTracker epochs;
   private final Scheduler scheduler;
   private final Executor executor;
@@ -60,6 +62,7 @@ public final class Watches implements AutoCloseable {
    */
   public Watches(
       Endpoints endpoints,
+      NearbyNode nearby,
       EpochTracker epochs,
       Scheduler scheduler,
       Incarnations incarnations,
@@ -67,6 +70,7 @@ public final class Watches implements AutoCloseable {
       Duration maxBackoff) {
     this.incarnations = incarnations;
     this.endpoints = endpoints;
+    this.nearby = nearby;
     this.epochs = epochs;
     this.scheduler = scheduler;
     this.maxBackoff = maxBackoff;
@@ -165,7 +169,8 @@ public final class Watches implements AutoCloseable {
                 scheduler,
                 () ->
                     new RetryPolicy(endpoints, scheduler, Rules.watch(only, maxBackoff.toNanos())),
-                executor));
+                executor,
+                only == null ? new NearbyPreference(nearby, endpoints) : null));
   }
 
   @Override

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.transport;
+
+import dev.stele.client.internal.concurrent.Scheduler;
+import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.transport.DiscoveredNodes.Term;
+import dev.stele.client.internal.transport.DistanceSurvey.Follower;
+import dev.stele.client.internal.transport.DistanceSurvey.Leader;
+import dev.stele.client.internal.transport.DistanceSurvey.OneNetwork;
+import dev.stele.client.internal.transport.DistanceSurvey.Result;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The node that a client's gets and watches prefer because it is clearly closer, if there is one.
+ * Decides when to {@linkplain DistanceSurvey look for it} and when to leave it. An idle client does
+ * not look, and neither does one whose reads are fast. Thread-safe.
+ */
+public final class NearbyNode {
+  private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long MIN_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
+  private static final long MAX_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+  /** How long a fast read shows that the client is on the cluster's network. */
+  private static final long FAST_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** Leaving a node sooner than this does not reset the backoff. */
+  private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /** Above the usual pauses of a garbage collector. */
+  private static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  /** The moving average follows about this many reads. */
+  private static final int AVERAGED_READS = 16;
+
+  private static final Log LOG = Log.of(NearbyNode.class);
+
+  private final Endpoints endpoints;
+  private final EpochTracker epochs;
+  private final Scheduler scheduler;
+  private volatile @Nullable Choice choice;
+  private volatile long checkNanos;
+  private volatile long fastUntilNanos;
+
+  private Term term = Term.UNKNOWN;
+  private boolean surveying;
+  private long surveyNanos;
+  private long searchingSinceNanos;
+  private long chosenNanos;
+  private boolean hasLeft;
+
+  /** A node that was found to be close, under one leader. */
+  public static final class Choice {
+    private final EndpointConnection endpoint;
+
+    /** What a read takes at the leader; 0 if this node is the leader. */
+    private final long leaderReadNanos;
+
+    /** Concurrent updates may be lost, which only thins out the sample. */
+    private volatile long readNanos;
+
+    private Choice(EndpointConnection endpoint, long readNanos, long leaderReadNanos) {
+      this.endpoint = endpoint;
+      this.readNanos = readNanos;
+      this.leaderReadNanos = leaderReadNanos;
+    }
+
+    /** Among the endpoints for requests. */
+    public EndpointConnection endpoint() {
+      return endpoint;
+    }
+
+    /** How long a read waits here before it is also sent to the leader. */
+    public long patienceNanos() {
+      return Math.max(MIN_PATIENCE_NANOS, 2 * leaderReadNanos);
+    }
+  }
+
+  /**
+   * @param endpoints those for requests
+   */
+  public NearbyNode(Endpoints endpoints, EpochTracker epochs, Scheduler scheduler) {
+    this.endpoints = endpoints;
+    this.epochs = epochs;
+    this.scheduler = scheduler;
+    this.checkNanos = scheduler.nanoTime();
+    this.fastUntilNanos = checkNanos;
+    this.surveyNanos = checkNanos;
+  }
+
+  /** The follower for a linearizable read that begins now; null for the leader. */
+  public @Nullable Choice forRead(long nowNanos) {
+    Choice chosen = current(nowNanos);
+    return chosen == null || chosen.leaderReadNanos == 0 ? null : chosen;
+  }
+
+  /** The nearby node among the endpoints of some watches; null if there is none. */
+  public @Nullable EndpointConnection among(Endpoints own, long nowNanos) {
+    Choice chosen = current(nowNanos);
+    return chosen == null ? null : own.learned(chosen.endpoint.address());
+  }
+
+  private @Nullable Choice current(long nowNanos) {
+    if (nowNanos - checkNanos >= 0) {
+      check(nowNanos);
+    }
+    Choice chosen = choice;
+    if (chosen != null && chosen.endpoint.isBackingOff(nowNanos)) {
+      leave(chosen.endpoint, "it has failed, or reports that it is unhealthy");
+      return null;
+    }
+    return chosen;
+  }
+
+  /**
+   * Records a linearizable read.
+   *
+   * @param at null if it went to the leader
+   */
+  public void read(@Nullable Choice at, long tookNanos, long nowNanos) {
+    boolean fast = tookNanos < DistanceSurvey.NEAR_NANOS;
+    // Written rarely, because all threads share it.
+    if (fast && fastUntilNanos - nowNanos < FAST_NANOS - CHECK_NANOS) {
+      fastUntilNanos = nowNanos + FAST_NANOS;
+    }
+    if (at == null || at != choice) {
+      return;
+    }
+    long averageNanos = at.readNanos + (tookNanos - at.readNanos) / AVERAGED_READS;
+    at.readNanos = averageNanos;
+    if (fast) {
+      leave(at.endpoint, "the leader is close too");
+    } else if (averageNanos > at.leaderReadNanos) {
+      leave(at.endpoint, "its reads have become slower than the leader's");
+    }
+  }
+
+  /** Stops preferring this node until a survey finds it again. Does nothing for another node. */
+  public void leave(EndpointConnection endpoint, String why) {
+    synchronized (this) {
+      Choice chosen = choice;
+      if (chosen == null || !chosen.endpoint.address().equals(endpoint.address())) {
+        return;
+      }
+      long now = scheduler.nanoTime();
+      if (!hasLeft || now - chosenNanos >= STABLE_NANOS) {
+        searchingSinceNanos = now;
+      }
+      hasLeft = true;
+      choice = null;
+      surveyLater(now);
+    }
+    LOG.atDebug()
+        .addKeyValue("endpoint", endpoint)
+        .log("no longer preferring the nearby node " + endpoint + ": " + why);
+  }
+
+  /** A node that was left is expected back, so the backoff then grows more slowly. */
+  private void surveyLater(long now) {
+    long searchedNanos = now - searchingSinceNanos;
+    long waitNanos = hasLeft ? searchedNanos / 4 : searchedNanos * 2;
+    surveyNanos = now + Math.max(MIN_INTERVAL_NANOS, Math.min(MAX_INTERVAL_NANOS, waitNanos));
+  }
+
+  private void check(long now) {
+    checkNanos = now + CHECK_NANOS;
+    Term newest = endpoints.term();
+    if (endpoints.hasDiscoveredSeveral() && isSurveyDue(newest, now)) {
+      scheduler.schedule(0, () -> survey(newest));
+    }
+  }
+
+  private synchronized boolean isSurveyDue(Term newest, long now) {
+    if (!newest.equals(term)) {
+      // Until the survey ends, a chosen node is still the best guess.
+      term = newest;
+      searchingSinceNanos = now;
+      surveyNanos = now;
+    }
+    boolean due =
+        !surveying && now - surveyNanos >= 0 && (choice != null || now - fastUntilNanos >= 0);
+    surveying |= due;
+    return due;
+  }
+
+  private void survey(Term surveyed) {
+    CompletableFuture<Void> unused =
+        new DistanceSurvey(endpoints, scheduler, epochs.known().header())
+            .run()
+            .exceptionally(
+                fault -> {
+                  LOG.atWarn().setCause(fault).log("cannot measure the distance to the nodes");
+                  return new DistanceSurvey.NoneCloser();
+                })
+            .thenAccept(result -> surveyed(surveyed, result));
+  }
+
+  private void surveyed(Term surveyed, Result result) {
+    Choice found = null;
+    if (result instanceof Follower it) {
+      found = new Choice(it.endpoint(), it.readNanos(), it.leaderReadNanos());
+    } else if (result instanceof Leader it) {
+      found = new Choice(it.endpoint(), 0, 0);
+    }
+    Choice before = choice;
+    if (before != null && found == null) {
+      leave(before.endpoint, "it is not clearly better than the others");
+    }
+    if (adopt(surveyed, found, result instanceof OneNetwork)
+        && found != null
+        && (before == null || before.endpoint != found.endpoint)) {
+      LOG.atDebug()
+          .addKeyValue("endpoint", found.endpoint)
+          .log("preferring the nearby node " + found.endpoint + " for gets and watches");
+    }
+  }
+
+  /** Returns false if the result is outdated. */
+  private synchronized boolean adopt(Term surveyed, @Nullable Choice found, boolean oneNetwork) {
+    surveying = false;
+    if (!surveyed.equals(term)) {
+      return false;
+    }
+    long now = scheduler.nanoTime();
+    chosenNanos = choice == null ? now : chosenNanos;
+    choice = found;
+    if (found != null || oneNetwork) {
+      surveyNanos = now + MAX_INTERVAL_NANOS;
+    } else {
+      surveyLater(now);
+    }
+    return true;
+  }
+}
