@@ -243,6 +243,10 @@ final class ConfigImportIT {
             CloudApplications.of(Application.class, cluster)
                 .profiles("prod")
                 .properties("spring.config.location=" + directory.toUri());
+    try (var app = builder.get().run("--stele.config.spring-order=true")) {
+      assertThat(resolve(app, "${db-url}")).isEqualTo("secret2");
+      assertThat(health(app)).doesNotContain("differs");
+    }
     ListAppender<ILoggingEvent> log = new ListAppender<>();
     Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.spring.config");
     log.start();
@@ -255,12 +259,10 @@ final class ConfigImportIT {
           .doesNotContain("secret");
       put("old-prod.properties", "other=1");
       eventually(() -> assertThat(health(app)).contains("differsFromSpringOrder=[city, db-url]"));
+      put("old.properties", "city=Genève\n#---\nspring.config.activate.on-cloud-platform=sap");
+      eventually(() -> assertThat(resolve(app, "${city}")).isEqualTo("Genève"));
     } finally {
       logger.detachAppender(log);
-    }
-    try (var app = builder.get().run("--stele.config.spring-order=true")) {
-      assertThat(resolve(app, "${db-url}")).isEqualTo("secret2");
-      assertThat(health(app)).doesNotContain("differs");
     }
   }
 
@@ -303,6 +305,17 @@ final class ConfigImportIT {
       assertThat(resolve(app, "${pool.size}")).isEqualTo("1");
       put("boot", "pool.size: 2");
       eventually(() -> assertThat(app.getBean(Pool.class).size).isEqualTo(2));
+    }
+  }
+
+  @Test
+  void aRemovedListReturnsToItsDefaultWithoutDisturbingItsReaders() {
+    put("removed", "pool.host-names: [a, b]");
+    try (var app = run("stele:removed")) {
+      List<String> read = app.getBean(Pool.class).hostNames;
+      put("removed", "pool.size: 1");
+      eventually(() -> assertThat(app.getBean(Pool.class).hostNames).isEmpty());
+      assertThat(read).containsExactly("a", "b");
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.stele.spring.config;
 
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -22,7 +23,7 @@ import org.springframework.util.StringUtils;
 
 /**
  * Copies and updates what the binder can change in a bean: its fields, their collections, and the
- * nested beans that have a getter. No code of the bean runs.
+ * nested beans that have a getter.
  */
 final class BeanState {
   private static final int MAX_DEPTH = 8;
@@ -86,8 +87,7 @@ final class BeanState {
         Object before = ReflectionUtils.getField(field, from);
         Object after = ReflectionUtils.getField(field, to);
         if (!Objects.deepEquals(before, after)
-            && !updateInPlace(
-                field, ReflectionUtils.getField(field, live), before, after, visited)) {
+            && !updateInPlace(live, field, before, after, visited)) {
           ReflectionUtils.setField(
               field,
               live,
@@ -111,11 +111,8 @@ final class BeanState {
 
   /** Other beans may refer to the part, so it is replaced only if it must be. */
   private static boolean updateInPlace(
-      Field field,
-      @Nullable Object live,
-      @Nullable Object from,
-      @Nullable Object to,
-      Set<Object> visited) {
+      Object bean, Field field, @Nullable Object from, @Nullable Object to, Set<Object> visited) {
+    Object live = ReflectionUtils.getField(field, bean);
     if (live == null || from == null || to == null) {
       return false;
     }
@@ -125,7 +122,7 @@ final class BeanState {
     boolean sameClass = live.getClass() == from.getClass() && live.getClass() == to.getClass();
     try {
       if (isContainer(live)
-          ? isContainer(from) && isContainer(to)
+          ? isContainer(from) && isContainer(to) && isExposed(bean, field, live)
           : sameClass && isNested(field, live)) {
         update(live, from, to, visited);
         return true;
@@ -134,6 +131,20 @@ final class BeanState {
     } catch (RuntimeException immutable) {
       return false;
     }
+  }
+
+  /** The binder replaces any other container, so its readers expect no change in place. */
+  private static boolean isExposed(Object bean, Field field, Object container) {
+    Method getter = ReflectionUtils.findMethod(bean.getClass(), getter(field));
+    if (getter == null || Modifier.isFinal(field.getModifiers())) {
+      return Modifier.isFinal(field.getModifiers());
+    }
+    ReflectionUtils.makeAccessible(getter);
+    return ReflectionUtils.invokeMethod(getter, bean) == container;
+  }
+
+  private static String getter(Field field) {
+    return "get" + StringUtils.capitalize(field.getName());
   }
 
   private static boolean isContainer(@Nullable Object value) {
@@ -146,8 +157,7 @@ final class BeanState {
   }
 
   private static boolean hasGetter(Field field) {
-    return ClassUtils.hasAtLeastOneMethodWithName(
-        field.getDeclaringClass(), "get" + StringUtils.capitalize(field.getName()));
+    return ClassUtils.hasAtLeastOneMethodWithName(field.getDeclaringClass(), getter(field));
   }
 
   private static boolean hasSetters(Class<?> type, int depth) {

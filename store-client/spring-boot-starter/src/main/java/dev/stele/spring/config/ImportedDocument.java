@@ -73,8 +73,13 @@ record ImportedDocument(
     try {
       List<Map<String, Object>> file =
           ActiveSections.of(key.text(), DocumentFormat.sections(key, next.get()), environment);
-      return new ImportedDocument(
-          key, required, springOrder, next, from, legacy.orElse(file), file);
+      List<Map<String, Object>> used = legacy.orElse(file);
+      if (!springOrder && legacy.isEmpty() && DocumentFormat.isProperties(key, next.get())) {
+        // A section that 1.1.0 refused must not change the encoding of the others.
+        used =
+            ActiveSections.of(key.text(), LegacyOrder.utf8Properties(key, next.get()), environment);
+      }
+      return new ImportedDocument(key, required, springOrder, next, from, used, file);
     } catch (IOException | RuntimeException e) {
       // With the old key spring.profiles, each profile would get the last section's values.
       if (legacy.isPresent() && !(e instanceof InvalidConfigDataPropertyException)) {

@@ -41,7 +41,7 @@ final class LegacyOrder {
     try {
       for (PropertySource<?> section :
           properties
-              ? new PropertiesPropertySourceLoader().load(key.text(), escaped(document))
+              ? utf8Properties(key, document)
               : new YamlPropertySourceLoader()
                   .load(key.text(), new ByteArrayResource(document.document()))) {
         if (!properties && DocumentFormat.mayBeNoMapping(section)) {
@@ -57,15 +57,17 @@ final class LegacyOrder {
   }
 
   /** Reads UTF-8 with a loader for ISO 8859-1. */
-  private static ByteArrayResource escaped(ConfigDocument document) {
-    return new ByteArrayResource(
+  static List<PropertySource<?>> utf8Properties(
+      FactKey<ConfigDocument> key, ConfigDocument document) throws IOException {
+    String escaped =
         document
             .text()
             .chars()
             .mapToObj(
                 c -> c < 128 ? Character.toString(c) : String.format(Locale.ROOT, "\\u%04x", c))
-            .collect(Collectors.joining())
-            .getBytes(StandardCharsets.US_ASCII));
+            .collect(Collectors.joining());
+    return new PropertiesPropertySourceLoader()
+        .load(key.text(), new ByteArrayResource(escaped.getBytes(StandardCharsets.US_ASCII)));
   }
 
   private static void merge(
