@@ -29,10 +29,17 @@
       <groupId>dev.stele</groupId>
       <artifactId>stele-client</artifactId>
     </dependency>
+    <!-- Applications get Boot through the fallback, so that their own version wins: see decision 099. -->
+    <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-fallback-spring-1</artifactId>
+      <version>${project.version}</version>
+    </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter</artifactId>
       <version>${spring-boot.version}</version>
+      <optional>true</optional>
     </dependency>
 
     <!-- Used if the application has them. -->

@@ -61,9 +61,11 @@
       <version>${htm.version}</version>
       <scope>runtime</scope>
     </dependency>
+    <!-- Applications get it through stele-snapshot, so that their own version wins: see decision 099. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
+      <optional>true</optional>
     </dependency>
     <!-- Used where the program has it. -->
     <dependency>
@@ -108,6 +110,7 @@
                 <excludes>
                   <exclude>dev.stele:stele-snapshot</exclude>
                   <exclude>dev.stele:stele-tls</exclude>
+                  <exclude>dev.stele:stele-fallback-*</exclude>
                   <exclude>com.github.luben:*</exclude>
                   <exclude>org.rocksdb:*</exclude>
                   <exclude>org.webjars.npm:*</exclude>

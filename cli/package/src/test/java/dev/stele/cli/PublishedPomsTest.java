@@ -7,7 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
@@ -57,6 +59,59 @@ final class PublishedPomsTest {
     assertThat(texts(bom, "//dependency/groupId")).containsOnly("dev.stele");
     assertThat(texts(bom, "/project/parent")).isEmpty();
     assertThat(texts(bom, "/project/version")).isEqualTo(texts(pom(""), "/project/version"));
+  }
+
+  /** Maven takes the nearest version, so ours must be further away than an application's. */
+  @Test
+  void frameworksAreOnlyDistantFallbacks() throws Exception {
+    Map<String, Document> poms = new HashMap<>();
+    addModules("", poms);
+    Map<String, Map<String, Integer>> depths = new HashMap<>();
+    for (String artifact : List.of("client", "embedded", "testing", "spring-boot-starter")) {
+      depths.put(artifact, new HashMap<>());
+      addFrameworks("stele-" + artifact, 2, poms, depths.get(artifact));
+    }
+    assertThat(depths.get("client"))
+        .isEqualTo(Map.of("slf4j-api", 6, "micrometer-observation", 6))
+        .isEqualTo(depths.get("embedded"));
+    assertThat(depths.get("testing"))
+        .isEqualTo(Map.of("junit-jupiter-api", 4, "slf4j-api", 7, "micrometer-observation", 7));
+    assertThat(depths.get("spring-boot-starter"))
+        .isEqualTo(Map.of("spring-boot-starter", 4, "slf4j-api", 7, "micrometer-observation", 7));
+  }
+
+  private void addModules(String folder, Map<String, Document> poms) throws Exception {
+    Document pom = pom(folder);
+    poms.put(texts(pom, "/project/artifactId").get(0), pom);
+    for (String module : texts(pom, "/project/modules/module")) {
+      addModules(Path.of(folder, module).toString(), poms);
+    }
+  }
+
+  private void addFrameworks(
+      String artifact, int depth, Map<String, Document> poms, Map<String, Integer> depths)
+      throws Exception {
+    String passedOn =
+        "/project/dependencies/dependency[not(optional='true' or scope='test' or scope='provided')]";
+    List<String> groups = texts(poms.get(artifact), passedOn + "/groupId");
+    List<String> names = texts(poms.get(artifact), passedOn + "/artifactId");
+    for (int i = 0; i < names.size(); i++) {
+      if (groups.get(i).equals("dev.stele")) {
+        addFrameworks(names.get(i), depth + 1, poms, depths);
+      } else if (groups.get(i).matches(".*(junit|spring|jackson|micrometer|slf4j|logback).*")) {
+        depths.merge(names.get(i), depth, Math::min);
+      }
+    }
+  }
+
+  /** The shade plugin replaces both slashes with the platform's separator, even in a regex. */
+  @Test
+  void noFilterRegexDependsOnTheFileSeparator() throws Exception {
+    for (String module : texts(pom(""), "/project/modules/module")) {
+      assertThat(texts(pom(module), "//filter//*[starts-with(text(), '%regex')]"))
+          .as(module)
+          .noneMatch(regex -> regex.contains("/") || regex.contains("\\"));
+    }
   }
 
   @Test

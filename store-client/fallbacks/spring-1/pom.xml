@@ -1,0 +1,27 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- SPDX-License-Identifier: Apache-2.0 -->
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>dev.stele</groupId>
+    <artifactId>stele-fallbacks</artifactId>
+    <version>1.2.0-SNAPSHOT</version>
+  </parent>
+
+  <artifactId>stele-fallback-spring-1</artifactId>
+  <name>Stele: fallback for Spring Boot, 1 of 2</name>
+
+  <properties>
+    <automatic.module.name>dev.stele.fallback.spring1</automatic.module.name>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-fallback-spring-2</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+  </dependencies>
+</project>
