@@ -11,6 +11,13 @@
   <componentDescriptors>
     <componentDescriptor>src/main/assembly/files.xml</componentDescriptor>
   </componentDescriptors>
+  <files>
+    <file>
+      <source>${project.basedir}/../../stele.cmd</source>
+      <outputDirectory>bin</outputDirectory>
+      <fileMode>0644</fileMode>
+    </file>
+  </files>
   <fileSets>
     <fileSet>
       <directory>${project.basedir}/../target/stele/lib</directory>

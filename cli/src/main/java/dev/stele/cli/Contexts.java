@@ -38,6 +38,7 @@ public final class Contexts {
   static final int MAX_BYTES = 1 << 20;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,62}");
+  private static final String HOME = Platform.IS_WINDOWS ? "USERPROFILE" : "HOME";
   private static final String CURRENT = "current";
   private static final String ENDPOINTS = ".endpoints";
   private static final String CA = ".ca";
@@ -66,7 +67,7 @@ public final class Contexts {
   public static synchronized void change(Terminal terminal, Consumer<Contexts> change) {
     Path file = file(terminal.environment());
     if (file == null) {
-      throw CliException.badInput("HOME", "HOME is not set, so contexts cannot be stored");
+      throw CliException.badInput(HOME, HOME + " is not set, so contexts cannot be stored");
     }
     try {
       PrivateFiles.createDirectories(file.getParent());
@@ -96,9 +97,9 @@ public final class Contexts {
 
   private static @Nullable Path file(Map<String, String> environment) {
     String config = environment.getOrDefault("XDG_CONFIG_HOME", "");
-    String home = environment.getOrDefault("HOME", "");
+    String home = environment.getOrDefault(HOME, "");
     // The XDG specification says to ignore relative paths.
-    if (config.startsWith("/")) {
+    if (config.startsWith("/") || (Platform.IS_WINDOWS && Path.of(config).isAbsolute())) {
       return Path.of(config, "stele", "contexts");
     }
     return home.isEmpty() ? null : Path.of(home, ".config", "stele", "contexts");

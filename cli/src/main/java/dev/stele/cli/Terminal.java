@@ -6,14 +6,17 @@ import dev.stele.cli.output.Results;
 import dev.stele.cli.output.Secrets;
 import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
+import java.io.File;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
@@ -83,14 +86,22 @@ public record Terminal(
 
   /** Whether this names an executable file, by its path or on the PATH. */
   public boolean hasProgram(String name) {
-    Stream<Path> candidates =
-        name.contains("/")
-            ? Stream.of(Path.of(name))
-            : Stream.of(System.getenv().getOrDefault("PATH", "/bin:/usr/bin").split(":", -1))
-                .map(folder -> Path.of(folder, name));
-    return candidates
-        .map(this::resolve)
-        .anyMatch(file -> Files.isRegularFile(file) && Files.isExecutable(file));
+    String path = Objects.requireNonNullElse(System.getenv("PATH"), "/bin:/usr/bin");
+    boolean isPath = name.contains("/") || name.contains(File.separator);
+    return Stream.of((isPath ? "" : path).split(File.pathSeparator, -1))
+        .anyMatch(
+            folder ->
+                isProgram(folder, name)
+                    || (Platform.IS_WINDOWS && isProgram(folder, name + ".exe")));
+  }
+
+  private boolean isProgram(String folder, String name) {
+    try {
+      Path file = resolve(Path.of(folder, name));
+      return Files.isRegularFile(file) && Files.isExecutable(file);
+    } catch (InvalidPathException notAFileName) {
+      return false;
+    }
   }
 
   /** Whether standard output is a terminal, as the launcher has found. */

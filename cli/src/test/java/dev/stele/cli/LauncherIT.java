@@ -17,9 +17,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The source tree's launcher and the installed one, with scripts in place of the JVM and Maven. */
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "the launcher needs bash")
 final class LauncherIT {
   private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
   private static final String INSTALLED = "cli/package/src/main/bin/stele";

@@ -16,6 +16,8 @@ import javax.crypto.Cipher;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -23,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the script {@code stele} gives to the JVM, as an installed one beside its libraries. */
 @Tag("integration")
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "the launcher needs bash")
 final class LauncherTest {
   /** A kind's facts by default, of 256 bytes each, in a replica's memory; of the heap a quarter. */
   private static final int REPLICA_MEGABYTES = 100_000 / 1_000 * 600 / 1_000 * 4;

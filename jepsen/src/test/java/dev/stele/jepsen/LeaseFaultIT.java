@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  * killed and paused, and wall clocks jump.
  */
 @Tag("integration")
-@EnabledOnOs(OS.LINUX)
+@EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
 final class LeaseFaultIT {
   private static final int BASE_PORT = 17_700;
   private static final int LEASES = 50;

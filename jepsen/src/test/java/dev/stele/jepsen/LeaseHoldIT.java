@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * same time, whatever happens to the holder.
  */
 @Tag("integration")
-@EnabledOnOs(OS.LINUX)
+@EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
 final class LeaseHoldIT {
   private static final String SIGNAL = "read -r up _ </proc/uptime; kill \"$@\"; echo \"$up\"";
   private static final int BASE_PORT = 17_600;

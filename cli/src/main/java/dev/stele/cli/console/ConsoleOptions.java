@@ -2,6 +2,7 @@
 package dev.stele.cli.console;
 
 import dev.stele.cli.CliException;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Require;
 import dev.stele.cli.Terminal;
 import dev.stele.server.api.console.ConsoleProxy;
@@ -65,11 +66,16 @@ public final class ConsoleOptions {
   private static void browse(Terminal terminal, String link) {
     String chosen = terminal.environment().getOrDefault("BROWSER", "");
     String standard = System.getProperty("os.name").startsWith("Mac") ? "open" : "xdg-open";
-    String program = chosen.isBlank() ? standard : chosen;
+    List<String> opener =
+        Platform.IS_WINDOWS
+            ? List.of("rundll32", "url.dll,FileProtocolHandler", link)
+            : List.of(standard, link);
+    List<String> command = chosen.isBlank() ? opener : List.of(chosen, link);
+    String program = command.get(0);
     String failed = "stele: cannot start a browser with " + program + ": open the link yourself";
     try {
       Process browser =
-          new ProcessBuilder(program, link)
+          new ProcessBuilder(command)
               .redirectOutput(Redirect.DISCARD)
               .redirectError(Redirect.DISCARD)
               .start();

@@ -12,7 +12,7 @@ import java.nio.file.Path;
  * waits until all processes are gone (they exit with this one), and deletes the directory.
  * Thread-safe.
  */
-final class CleanupShell implements AutoCloseable {
+final class CleanupShell implements Supervisor {
   private static final String SCRIPT =
       """
       trap '' INT TERM HUP
@@ -45,19 +45,29 @@ final class CleanupShell implements AutoCloseable {
     answers = shell.inputReader(StandardCharsets.UTF_8);
   }
 
-  /** Adds a process whose exit the shell waits for. */
-  synchronized void mind(long pid) throws IOException {
+  @Override
+  public synchronized void mind(long pid) throws IOException {
     say("mind", pid);
   }
 
-  /** Forcibly suspends a process, as Ctrl-Z does. */
-  synchronized void stop(long pid) throws IOException {
+  @Override
+  public String endpointsFor(String controller, String nodes) {
+    return nodes;
+  }
+
+  @Override
+  public String fault() {
+    return "suspended with SIGSTOP";
+  }
+
+  @Override
+  public synchronized void stop(String controller, long pid) throws IOException {
     say("STOP", pid);
     answers.readLine();
   }
 
-  /** Resumes a suspended process. */
-  synchronized void wake(long pid) throws IOException {
+  @Override
+  public synchronized void wake(String controller, long pid) throws IOException {
     say("CONT", pid);
     answers.readLine();
   }

@@ -3,12 +3,15 @@ package dev.stele.cli.demo;
 
 import dev.stele.cli.demo.Ledger.Answer;
 import dev.stele.cli.demo.Ledger.Entry;
+import dev.stele.cli.dev.ChildProcess;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -22,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class ControllerProcess {
   private final String name;
   private final Ledger ledger;
-  private final CleanupShell cleanup;
+  private final Supervisor supervisor;
   private final Process process;
   private final BufferedWriter answers;
   private final AtomicReference<@Nullable Stop> next = new AtomicReference<>();
@@ -34,10 +37,10 @@ final class ControllerProcess {
   private record Stop(
       AtomicBoolean taken, CompletableFuture<Entry> asked, CompletableFuture<Void> proceed) {}
 
-  private ControllerProcess(String name, Ledger ledger, CleanupShell cleanup, Process process) {
+  private ControllerProcess(String name, Ledger ledger, Supervisor supervisor, Process process) {
     this.name = name;
     this.ledger = ledger;
-    this.cleanup = cleanup;
+    this.supervisor = supervisor;
     this.process = process;
     this.answers = process.outputWriter(StandardCharsets.UTF_8);
   }
@@ -49,16 +52,17 @@ final class ControllerProcess {
    * @param log receives its other output
    */
   static ControllerProcess start(
-      String name, String endpoints, Ledger ledger, CleanupShell cleanup, Path launcher, Path log)
+      String name, String endpoints, Ledger ledger, Supervisor supervisor, Path launcher, Path log)
       throws IOException {
+    List<String> command = new ArrayList<>(ChildProcess.stele(launcher, null));
+    command.addAll(List.of("demo", "--controller-of", supervisor.endpointsFor(name, endpoints)));
     ProcessBuilder builder =
-        new ProcessBuilder(launcher.toString(), "demo", "--controller-of", endpoints)
-            .redirectError(Redirect.appendTo(log.toFile()));
+        new ProcessBuilder(command).redirectError(Redirect.appendTo(log.toFile()));
     // Use the same jars as this process.
     builder.environment().put("STELE_NO_BUILD", "1");
     Process process = builder.start();
-    cleanup.mind(process.pid());
-    ControllerProcess started = new ControllerProcess(name, ledger, cleanup, process);
+    supervisor.mind(process.pid());
+    ControllerProcess started = new ControllerProcess(name, ledger, supervisor, process);
     Thread reader = new Thread(started::serve, "demo-" + name);
     reader.setDaemon(true);
     reader.start();
@@ -96,7 +100,7 @@ final class ControllerProcess {
             Long.parseLong(words[5]));
     Stop stop = next.getAndSet(null);
     if (stop != null && !stop.taken().getAndSet(true)) {
-      cleanup.stop(process.pid());
+      supervisor.stop(name, process.pid());
       stop.asked().complete(entry);
       stop.proceed().join();
     }
@@ -127,8 +131,7 @@ final class ControllerProcess {
   }
 
   /**
-   * Suspends the process with SIGSTOP after it has sent a ledger request, and before that request
-   * arrives.
+   * Suspends the process after it has sent a ledger request, and before that request arrives.
    *
    * @param taken shared by several processes, of which only the first to send one is suspended
    * @return the request in flight, once the process is suspended
@@ -142,7 +145,7 @@ final class ControllerProcess {
 
   /** Resumes the process, and delivers the request that it sent. */
   void wake() throws IOException {
-    cleanup.wake(process.pid());
+    supervisor.wake(name, process.pid());
     letArrive();
   }
 

@@ -3,6 +3,7 @@ package dev.stele.cli.demo;
 
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.demo.Ledger.Entry;
 import dev.stele.client.Calls;
@@ -161,7 +162,9 @@ final class Demo {
     writer.forgetLongestGap();
     long before = writer.written();
     demoCluster.kill(old);
-    narrator.report("%s is killed with SIGKILL while writes are in flight.", old);
+    narrator.report(
+        "%s is killed%s while writes are in flight.",
+        old, Platform.IS_WINDOWS ? "" : " with SIGKILL");
     await("writes resume", () -> writer.written() >= before + SOME);
     narrator.report(
         "%s is the new leader. Writes stalled for at most %s. Meanwhile, %s restarts.",
@@ -183,9 +186,8 @@ final class Demo {
     Entry inFlight = stops.get(paused).join();
     long token = inFlight.token();
     narrator.report(
-        "%s is suspended with SIGSTOP. Its last request to the ledger is still in flight:"
-            + " %s, as of revision %d.",
-        old.name(), inFlight.service(), inFlight.revision());
+        "%s is %s. Its last request to the ledger is still in flight:" + " %s, as of revision %d.",
+        old.name(), demoCluster.controllerFault(), inFlight.service(), inFlight.revision());
     await(other.name() + " takes over", () -> other.token() > token);
     narrator.report(
         "After %s without a lease renewal, %s is elected at revision %d, and finishes the"

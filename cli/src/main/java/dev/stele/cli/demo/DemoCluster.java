@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.demo;
 
+import dev.stele.cli.Platform;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.dev.DevCluster;
 import dev.stele.cli.dev.DevNode;
@@ -29,7 +30,7 @@ final class DemoCluster implements AutoCloseable {
 
   private final Path launcher;
   private final Path folder;
-  private final CleanupShell cleanup;
+  private final Supervisor cleanup;
   private final DevCluster cluster;
   private final List<ControllerProcess> controllers = new ArrayList<>();
   private final ExecutorService background = Executors.newSingleThreadExecutor();
@@ -40,7 +41,7 @@ final class DemoCluster implements AutoCloseable {
   DemoCluster(Terminal terminal, boolean secure) throws IOException {
     launcher = DevCluster.launcher(terminal);
     folder = Files.createTempDirectory("stele-demo");
-    cleanup = new CleanupShell(folder);
+    cleanup = Platform.IS_WINDOWS ? new WindowsSupervisor(folder) : new CleanupShell(folder);
     DevPlan plan = DevPlan.create(folder.resolve("nodes"), NODES, FreePorts.findRow(PORTS));
     cluster =
         new DevCluster(
@@ -91,6 +92,11 @@ final class DemoCluster implements AutoCloseable {
   /** Where clients reach the nodes. */
   String endpoints() {
     return String.join(",", cluster.plan().all().stream().map(DevNode::client).toList());
+  }
+
+  /** How a controller is paused, to follow "The controller is". */
+  String controllerFault() {
+    return cleanup.fault();
   }
 
   /** Kills a node. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.demo;
 
+import dev.stele.cli.Platform;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.demo.Ledger.Answer;
 import dev.stele.client.Fact;
@@ -62,7 +63,13 @@ final class DemoController {
   /** Runs until standard input closes, which happens when the parent process exits. */
   static void run(Terminal terminal, String endpoints) throws IOException {
     // Neither is closed: the parent process has exited, and nothing is left to release.
-    StoreClient store = terminal.stores().open(endpoints, TIMEOUT);
+    StoreClient store =
+        StoreClient.builder()
+            .endpoints(endpoints)
+            .requestTimeout(TIMEOUT)
+            // With the nodes' own addresses, it would bypass the WindowsSupervisor.
+            .discovery(!Platform.IS_WINDOWS)
+            .build();
     DemoController demo = new DemoController(store, terminal.out());
     Controller controller =
         store

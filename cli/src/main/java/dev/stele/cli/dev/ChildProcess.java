@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.dev;
 
+import dev.stele.cli.Platform;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.ProcessBuilder.Redirect;
+import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A node that this process started, and its log. Local clusters, benchmarks and fault tests all
@@ -38,6 +42,26 @@ public record ChildProcess(String name, Process process, Path log) {
     builder.environment().keySet().removeIf(variable -> variable.startsWith("STELE_"));
     builder.environment().putAll(variables);
     return new ChildProcess(name, builder.start(), log);
+  }
+
+  /**
+   * The words that start another {@code stele}. On Windows they repeat this JVM's command line:
+   * stele.cmd would run in a shell, whose pid is not the JVM's and whose end does not stop it.
+   *
+   * @param heap the heap size, which the launcher takes from the environment
+   */
+  public static List<String> stele(Path launcher, @Nullable String heap) {
+    if (!Platform.IS_WINDOWS) {
+      return List.of(launcher.toString());
+    }
+    List<String> words = new ArrayList<>();
+    words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    if (heap != null) {
+      words.addAll(List.of("-Xmx" + heap, "-XX:+ExitOnOutOfMemoryError"));
+    }
+    words.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
+    words.addAll(List.of("-cp", System.getProperty("java.class.path"), "dev.stele.cli.Main"));
+    return words;
   }
 
   /** Sends SIGKILL, and waits for the exit. */

@@ -7,6 +7,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.OutputCommand;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.auth.FirstGrants;
@@ -357,8 +358,13 @@ public final class DevCommand extends OutputCommand {
       print("etcd " + String.join(",", etcdUrls));
     }
     if (plan.secure()) {
-      print("export STELE_CA='%s' STELE_CERT='%s'".formatted(plan.authority(), plan.adminFile()));
-      print("for read-only access: --cert '%s'".formatted(plan.readerFile()));
+      String variables =
+          Platform.IS_WINDOWS
+              ? "set \"STELE_CA=%s\" & set \"STELE_CERT=%s\""
+              : "export STELE_CA='%s' STELE_CERT='%s'";
+      char quote = Platform.IS_WINDOWS ? '"' : '\'';
+      print(variables.formatted(plan.authority(), plan.adminFile()));
+      print("for read-only access: --cert " + quote + plan.readerFile() + quote);
     }
   }
 

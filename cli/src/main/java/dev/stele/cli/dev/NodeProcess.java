@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.dev;
 
+import dev.stele.cli.Platform;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -54,6 +55,9 @@ public final class NodeProcess {
    * init, which can be slow to do that, or in a container may never do it.
    */
   private boolean isZombie() {
+    if (Platform.IS_WINDOWS) {
+      return false;
+    }
     try {
       String status = Files.readString(Path.of("/proc", Long.toString(pid()), "status"));
       // The other threads keep the ports and the lock until they have exited too.
@@ -92,12 +96,13 @@ public final class NodeProcess {
   /** Starts the node and notes its pid. Its output goes to its log. */
   static NodeProcess start(DevNode node, NodeLaunch launch) throws IOException {
     List<String> command = new ArrayList<>();
-    if (Files.isExecutable(Path.of("/usr/bin/setsid"))) {
+    if (!Platform.IS_WINDOWS && Files.isExecutable(Path.of("/usr/bin/setsid"))) {
       // A new session, so that a Ctrl-C meant for the parent does not reach the node.
       command.add("/usr/bin/setsid");
     }
     command.addAll(
-        List.of(launch.launcher().toString(), "server", "--config", node.config().toString()));
+        ChildProcess.stele(launch.launcher(), launch.variables().get("STELE_SERVER_HEAP")));
+    command.addAll(List.of("server", "--config", node.config().toString()));
     launch.settings().forEach(setting -> command.addAll(List.of("--set", setting)));
     if (launch.bound()) {
       command.add("--until-stdin-ends");
@@ -105,8 +110,7 @@ public final class NodeProcess {
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .directory(node.directory().toFile())
-            .redirectInput(
-                launch.bound() ? Redirect.PIPE : Redirect.from(Path.of("/dev/null").toFile()));
+            .redirectInput(launch.bound() ? Redirect.PIPE : Redirect.from(Redirect.DISCARD.file()));
     ProcessHandle handle =
         ChildProcess.start(node.id(), builder, launch.variables(), node.log()).process().toHandle();
     long startedMillis = handle.info().startInstant().orElse(Instant.now()).toEpochMilli();
@@ -114,7 +118,7 @@ public final class NodeProcess {
     return new NodeProcess(node, handle);
   }
 
-  /** Asks the process to exit. */
+  /** Asks the process to exit. Windows has no such request, and kills it. */
   void terminate() {
     handle.destroy();
   }

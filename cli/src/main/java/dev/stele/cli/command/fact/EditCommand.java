@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Signals;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.auth.AccessWarnings;
@@ -106,7 +107,7 @@ public final class EditCommand extends StoreCommand {
             .map(name -> terminal().environment().getOrDefault(name, ""))
             .filter(given -> !given.isBlank())
             .findFirst()
-            .orElse("");
+            .orElse(Platform.IS_WINDOWS ? "notepad" : "");
     if (editor.isEmpty() && !terminal().interactive()) {
       throw CliException.badInput("EDITOR", "is not set, and vi needs a terminal")
           .withAdvice(
@@ -116,14 +117,14 @@ public final class EditCommand extends StoreCommand {
     String command = editor.isEmpty() ? "vi" : editor;
     // As under git, Ctrl-C is the editor's. The trap keeps the shell waiting for it too.
     String line = "trap : INT QUIT; " + command + " \"$1\"";
+    List<String> words =
+        Platform.IS_WINDOWS
+            ? Platform.shell(command + " \"" + draft + '"')
+            : List.of("/bin/sh", "-c", line, "sh", draft.toString());
     Object onInterrupt = Signals.handle("INT", Signals.handler(() -> {}));
     int code;
     try {
-      code =
-          terminal()
-              .program(List.of("/bin/sh", "-c", line, "sh", draft.toString()))
-              .start()
-              .waitFor();
+      code = terminal().program(words).start().waitFor();
     } finally {
       Signals.handle("INT", onInterrupt);
     }
@@ -137,7 +138,8 @@ public final class EditCommand extends StoreCommand {
     byte[] after = Inputs.readBytes(terminal(), DRAFT, draft.toString());
     // Editors end the last line, which would change a value such as a host name.
     if (endsLine(after) && !endsLine(before)) {
-      after = Arrays.copyOf(after, after.length - 1);
+      boolean crLf = Platform.IS_WINDOWS && after.length > 1 && after[after.length - 2] == '\r';
+      after = Arrays.copyOf(after, after.length - (crLf ? 2 : 1));
     }
     if (after.length == 0 && before.length > 0) {
       throw CliException.badInput(DRAFT, "the draft is empty, which cancels the edit")

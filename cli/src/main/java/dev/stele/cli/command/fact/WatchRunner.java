@@ -3,6 +3,7 @@ package dev.stele.cli.command.fact;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
@@ -13,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -206,10 +208,16 @@ final class WatchRunner {
     variables.put("STELE_EVENT_REVISION", Long.toString(change.revision()));
     // A pipe would block this thread if the program did not read it.
     Path input = Files.createTempFile("stele-value-", "");
+    CompletableFuture<?> released = CompletableFuture.completedFuture(null);
     try {
-      return builder.redirectInput(Files.write(input, value).toFile()).start();
+      Process process = builder.redirectInput(Files.write(input, value).toFile()).start();
+      // Windows cannot delete a file that a program has open.
+      if (Platform.IS_WINDOWS) {
+        released = process.onExit();
+      }
+      return process;
     } finally {
-      Files.delete(input);
+      CompletableFuture<Void> unused = released.thenRun(input.toFile()::delete);
     }
   }
 }

@@ -68,6 +68,11 @@ public abstract class HoldingCommand extends StoreCommand {
     void on(T source) throws Exception;
   }
 
+  /** Fails if this system cannot supervise a program. Call it before waiting for a lease. */
+  protected static void requireSupervision() {
+    Watchdog.check();
+  }
+
   /**
    * Runs {@code program} under the lease, and releases the lease when the program exits.
    *

@@ -4,6 +4,7 @@ package dev.stele.cli.command.hold;
 import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Platform;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -135,10 +136,11 @@ final class Watchdog implements AutoCloseable {
         .redirectError(Redirect.INHERIT);
   }
 
-  private static void check() {
-    if (!Files.isReadable(UPTIME)) {
+  static void check() {
+    if (Platform.IS_WINDOWS || !Files.isReadable(UPTIME)) {
+      String why = Platform.IS_WINDOWS ? "this is Windows" : "cannot read " + UPTIME;
       throw CliException.prerequisiteMissing(
-              "running a command under a lease requires Linux: cannot read " + UPTIME)
+              "running a command under a lease requires Linux: " + why)
           .withExitCode(ExitCode.UNAVAILABLE);
     }
     for (String program : List.of("setsid", "mkfifo", "bash")) {

@@ -54,6 +54,11 @@ public final class LeaseHoldCommand extends HoldingCommand {
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
   @Override
+  protected void prepare() {
+    requireSupervision();
+  }
+
+  @Override
   protected int run(StoreClient client) throws Exception {
     LeaseOptions options = holding.options(name);
     LeaseHandle lease = await(client.leases().acquire(name, options));

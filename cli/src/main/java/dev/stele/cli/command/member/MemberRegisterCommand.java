@@ -124,6 +124,9 @@ public final class MemberRegisterCommand extends HoldingCommand {
   protected void prepare() {
     Require.leaseDuration("--ttl", ttl);
     Require.leaseDuration("--wait", wait);
+    if (!command.isEmpty()) {
+      requireSupervision();
+    }
     if (keep && (incarnation != 0 || !wait.isZero())) {
       throw CliException.badInput(
           "--keep",

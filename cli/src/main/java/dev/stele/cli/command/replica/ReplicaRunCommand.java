@@ -7,6 +7,7 @@ import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.FileProblem;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Require;
 import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
@@ -39,7 +40,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
@@ -424,7 +424,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     }
 
     private Verdict run(Path facts, Path said) throws IOException {
-      ProcessBuilder builder = new ProcessBuilder(List.of("sh", "-c", command));
+      ProcessBuilder builder = new ProcessBuilder(Platform.shell(command));
       CallersLocale.restore(builder.environment());
       builder.environment().put("STELE_CANDIDATE", facts.toString());
       builder.redirectErrorStream(true).redirectOutput(said.toFile());

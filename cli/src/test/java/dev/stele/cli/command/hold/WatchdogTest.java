@@ -25,7 +25,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The watchdog by itself, with real processes. */
-@EnabledOnOs(OS.LINUX)
+@EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
 @Timeout(60)
 @Tag("integration")
 @Execution(ExecutionMode.CONCURRENT)

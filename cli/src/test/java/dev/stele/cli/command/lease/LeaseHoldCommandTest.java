@@ -23,7 +23,7 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Commands under a lease that a test gives and takes. */
-@EnabledOnOs(OS.LINUX)
+@EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
 @Timeout(60)
 @Tag("integration")
 final class LeaseHoldCommandTest {

@@ -56,7 +56,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
   void commandReceivesItsRegistrationAndMemberDeregistersAfter() throws Exception {
     cli.store.answer(new ScriptedMember(lease));
     Path seen = folder.resolve("seen");
@@ -67,7 +67,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
   void commandIsStoppedWhenTheRegistrationIsLost() {
     lease.takenAwayAtLook = 4;
     cli.store.answer(new ScriptedMember(lease));
@@ -79,7 +79,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  @EnabledOnOs(OS.LINUX)
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "a command under a lease needs Linux")
   void commandStoppedBecauseOfTheLeaseIsAFailure() {
     // SIGTERM comes 5 s before the end.
     lease.remaining = Duration.ofSeconds(5);
