@@ -100,3 +100,41 @@ jobs:
       - run: mvn -B -ntp verify
       - name: Test the launchers
         run: PATH=/bin:/usr/bin:$PATH mvn -B -ntp -Pci -pl cli -am test -Dtest=LauncherIT -Dsurefire.failIfNoSpecifiedTests=false
+
+  # The README's two commands and its build on real Windows, which is stricter than Wine.
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 45
+    defaults:
+      run:
+        shell: cmd
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+          cache: maven
+      - run: .\stele.cmd demo
+      - run: mvn -B -ntp -Dfast install
+      - run: .ci/platforms native
+        shell: bash
+      - run: mvn -B -ntp verify
+
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+          cache: maven
+      - run: ./stele demo
+      - run: mvn -B -ntp verify
+      - run: .ci/platforms native
