@@ -267,6 +267,15 @@ final class ConfigImportIT {
   }
 
   @Test
+  void aGroupIsOptionalAsAWholeOnlyInSpringsOrder() {
+    String group = "optional:stele:first;stele:second";
+    assertThatThrownBy(() -> run(group)).hasMessageContaining("config/second does not exist");
+    try (var app = run(group, "stele.config.spring-order=true")) {
+      assertThat(health(app)).contains("config/second={source=STORE, present=false");
+    }
+  }
+
+  @Test
   void readsJsonThatIsNotYaml() {
     String name = "k".repeat(2000);
     String text = "\u0085 \u007f \u2028 \uD83D\uDE00";

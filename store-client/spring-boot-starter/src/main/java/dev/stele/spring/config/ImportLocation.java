@@ -35,16 +35,24 @@ final class ImportLocation extends ConfigDataResource {
   private static final Pattern EXTENSION = Pattern.compile("\\.(properties|ya?ml|json|xml)$");
 
   final String name;
-  final boolean required;
+  private final boolean required;
+  private final boolean inOptionalGroup;
 
   /** The imported location, if this is one of its profile variants. */
   final @Nullable ImportLocation base;
 
-  private ImportLocation(String name, boolean required, @Nullable ImportLocation base) {
+  private ImportLocation(
+      String name, boolean required, boolean inOptionalGroup, @Nullable ImportLocation base) {
     super(!required);
     this.name = name;
     this.required = required;
+    this.inOptionalGroup = inOptionalGroup;
     this.base = base;
+  }
+
+  /** For files, the prefix of {@code optional:a;b} applies to both. */
+  boolean isRequired(boolean springOrder) {
+    return required && !(springOrder && inOptionalGroup);
   }
 
   /** The environment's locations, highest precedence first. */
@@ -76,7 +84,7 @@ final class ImportLocation extends ConfigDataResource {
   private ImportLocation variant(String profile) {
     String extension = extension(name);
     String stem = name.substring(0, name.length() - extension.length());
-    return new ImportLocation(stem + "-" + profile + extension, false, this);
+    return new ImportLocation(stem + "-" + profile + extension, false, false, this);
   }
 
   /** The documents to add at this position, highest precedence first. */
@@ -134,7 +142,7 @@ final class ImportLocation extends ConfigDataResource {
     @Override
     public List<ImportLocation> resolve(
         ConfigDataLocationResolverContext context, ConfigDataLocation location) {
-      return Stream.of(location.split()).map(Resolver::parse).toList();
+      return Stream.of(location.split()).map(it -> parse(it, location.isOptional())).toList();
     }
 
     @Override
@@ -146,7 +154,7 @@ final class ImportLocation extends ConfigDataResource {
           .toList();
     }
 
-    private static ImportLocation parse(ConfigDataLocation location) {
+    private static ImportLocation parse(ConfigDataLocation location, boolean inOptionalGroup) {
       String name = location.getNonPrefixedValue(PREFIX);
       if (!location.hasPrefix(PREFIX) || !name.matches("[^/\\p{Cntrl}]+(/[^/\\p{Cntrl}]+)*")) {
         throw new IllegalArgumentException(
@@ -154,7 +162,7 @@ final class ImportLocation extends ConfigDataResource {
                 + location
                 + "': name one document, such as stele:orders for config/orders. The store's addresses belong in stele.endpoints");
       }
-      return new ImportLocation(name, !location.isOptional(), null);
+      return new ImportLocation(name, !location.isOptional(), inOptionalGroup, null);
     }
   }
 

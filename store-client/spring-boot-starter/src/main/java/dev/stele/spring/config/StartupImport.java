@@ -70,7 +70,7 @@ final class StartupImport
       for (ImportLocation location : locations) {
         for (ImportLocation document : location.documents(environment, springOrder)) {
           ImportedDocument unread =
-              ImportedDocument.unread(document.name, document.required, springOrder);
+              ImportedDocument.unread(document.name, document.isRequired(springOrder), springOrder);
           reads.add(
               new Read(location, unread, client == null ? null : client.facts().get(unread.key())));
         }
@@ -133,7 +133,7 @@ final class StartupImport
         }
       } catch (CompletionException unreadable) {
         failure = unreadable.getCause() == null ? unreadable : unreadable.getCause();
-        fatal = location.required;
+        fatal = location.isRequired(unread.springOrder());
       } catch (IllegalArgumentException invalid) {
         failure = invalid;
         fatal = true;
