@@ -2,6 +2,7 @@
 package dev.stele.spring.config;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -9,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
@@ -51,9 +53,7 @@ final class OrderDifference {
         then.getPropertySources().addLast(source);
       }
     }
-    Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names = new HashMap<>();
-    now.index(names);
-    then.index(names);
+    Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names = names(now, then);
     names.forEach(
         (name, elements) -> {
           if (!now.value(elements).equals(then.value(elements))) {
@@ -62,6 +62,26 @@ final class OrderDifference {
         });
     different.removeIf(name -> name.startsWith("spring.config.activate."));
     return different;
+  }
+
+  /**
+   * Groups the elements of each list, which is bound from one source as a whole. Of equal names, it
+   * keeps the one with dashes: the binder asks for that, and another may find another value.
+   */
+  private static Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names(
+      View now, View then) {
+    Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names = new HashMap<>();
+    Stream.concat(now.index(), then.index())
+        .sorted(Comparator.comparingInt(name -> -name.toString().length()))
+        .forEachOrdered(
+            name -> {
+              int size = 0;
+              while (size < name.getNumberOfElements() && !name.isNumericIndex(size)) {
+                size++;
+              }
+              names.computeIfAbsent(name.chop(size), unused -> new HashSet<>()).add(name);
+            });
+    return names;
   }
 
   private static final class View extends AbstractEnvironment {
@@ -78,21 +98,15 @@ final class OrderDifference {
       }
     }
 
-    /** Groups the elements of each list, which is bound from one source as a whole. */
-    void index(Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names) {
+    Stream<ConfigurationPropertyName> index() {
       ConfigurationPropertySources.attach(this);
       ConfigurationPropertySources.get(this).forEach(adapted::add);
-      for (ConfigurationPropertySource source : adapted) {
-        if (source instanceof IterableConfigurationPropertySource iterable) {
-          for (ConfigurationPropertyName name : iterable) {
-            int size = 0;
-            while (size < name.getNumberOfElements() && !name.isNumericIndex(size)) {
-              size++;
-            }
-            names.computeIfAbsent(name.chop(size), unused -> new HashSet<>()).add(name);
-          }
-        }
-      }
+      return adapted.stream()
+          .flatMap(
+              it ->
+                  it instanceof IterableConfigurationPropertySource names
+                      ? names.stream()
+                      : Stream.empty());
     }
 
     Map<ConfigurationPropertyName, String> value(Set<ConfigurationPropertyName> elements) {
