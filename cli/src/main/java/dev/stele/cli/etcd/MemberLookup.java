@@ -138,7 +138,7 @@ final class MemberLookup {
               "initial-cluster-state",
               "is existing, but no member was added at "
                   + own
-                  + ": run 'etcdctl member add' first");
+                  + ": run 'etcdctl member add' first, or 'etcdctl member update' if this member had another peer URL");
       case IRREPARABLE ->
           throw EtcdFlags.invalid(
               "data-dir",

@@ -102,7 +102,7 @@ final class ReplacementTest {
 
   @Test
   @Tag("long")
-  void allMembersAreReplacedTwoAtATimeAndAClientFollows() throws Exception {
+  void allMembersAreReplacedTwoAtATimeAndAClientAndARelayFollow() throws Exception {
     cluster =
         LocalCluster.start(
             5,
@@ -114,7 +114,9 @@ final class ReplacementTest {
                 "storage.flush-interval",
                 "1s"));
     List<NodeAddress> nodes = new ArrayList<>(cluster.node(0).config().cluster().nodes());
-    try (StoreClient client = LocalRelay.client(cluster.endpoints()).build()) {
+    try (StoreClient client = LocalRelay.client(cluster.endpoints()).build();
+        LocalRelay relay = new LocalRelay(cluster, "r0").start().ready();
+        StoreClient atRelay = LocalRelay.client(List.of(relay.endpoint())).build()) {
       client.facts().put(Keys.kind("app"), KindPolicy.bytes()).get(30, TimeUnit.SECONDS);
       // The log is purged, so that the successors need snapshots.
       IntStream.range(0, 200).forEach(i -> put(client, "app/big", "x".repeat(16_000)));
@@ -129,10 +131,37 @@ final class ReplacementTest {
         }
         assertThat(read(client, "app/first", ReadMode.linearizable())).isEqualTo("kept");
       }
+      long revision = put(client, "app/last", "new");
+      assertThat(read(atRelay, "app/last", ReadMode.atLeast(revision))).isEqualTo("new");
     }
     for (StoreServer successor : started) {
       nodes.forEach(node -> awaitVoter(successor, node));
     }
+  }
+
+  @Test
+  @Tag("long")
+  void oneOfTwoSuccessorsWinsAndKeepsItsPlaceThroughARestart() throws Exception {
+    cluster = LocalCluster.start(3);
+    List<ConfigBuilder> configs = new ArrayList<>();
+    for (String name : List.of("one", "other")) {
+      configs.add(
+          empty(2, List.of(cluster.address(0), MovedConfigs.elsewhere(2)))
+              .set("cluster.join", "true")
+              .dataDir(folder.resolve(name)));
+    }
+    cluster.kill(2);
+    List<StoreServer> rivals = configs.stream().map(this::start).toList();
+
+    await().atMost(TIMEOUT).until(() -> rivals.stream().anyMatch(it -> it.whyNotReady().isEmpty()));
+    int winner = rivals.get(0).whyNotReady().isEmpty() ? 0 : 1;
+    NodeAddress at = rivals.get(winner).config().address();
+    awaitUnready(rivals.get(1 - winner), "still runs at another address, " + at.api());
+
+    rivals.get(winner).close();
+    awaitUnready(rivals.get(1 - winner), "has been silent for 10 s");
+    rivals.get(1 - winner).close();
+    awaitVoter(start(configs.get(winner)), at);
   }
 
   private ConfigBuilder empty(int node, List<NodeAddress> nodes) {

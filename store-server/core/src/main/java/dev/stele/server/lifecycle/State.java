@@ -198,7 +198,7 @@ public sealed interface State {
           added || follows || repairObstacle != null
               ? "this node has lost its data, and " + progress()
               : "this node is not a member, or has lost its data. A new node needs `stele cluster"
-                  + " add`. For a member: "
+                  + " add`, and with etcd's flags a new peer URL needs `etcdctl member update`. For a member: "
                   + progress());
     }
 
