@@ -115,7 +115,7 @@ final class NearbyNodeTest {
     int hellos = c.hellos();
     getRarelyFor(290);
     assertThat(c.calls(GetRequest.class)).isZero();
-    assertThat(c.hellos() - hellos).isBetween(1, 8);
+    assertThat(c.hellos() - hellos).isBetween(1, 16);
   }
 
   @Test
@@ -128,6 +128,14 @@ final class NearbyNodeTest {
     getFor(10);
     assertThat(c.hellos()).isPositive();
     assertThat(c.calls(GetRequest.class)).isZero();
+  }
+
+  @Test
+  void aNodeThatWasSlowAtFirstIsSoonFound() {
+    takes(c, 1, 200);
+    getFor(30);
+    takes(c, 1, 61);
+    assertThat(getFor(18)).isEqualTo(61);
   }
 
   @Test

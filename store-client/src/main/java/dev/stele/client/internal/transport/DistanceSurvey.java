@@ -48,6 +48,9 @@ final class DistanceSurvey {
 
   record NoneCloser() implements Result {}
 
+  /** A node seems closer, but the times are too noisy, or its reads are no faster for now. */
+  record Undecided() implements Result {}
+
   /** The leader is clearly closer than all other nodes. */
   record Leader(EndpointConnection endpoint) implements Result {}
 
@@ -114,9 +117,13 @@ final class DistanceSurvey {
     if (isClearlyCloser(leading, nearest)) {
       return ClientFuture.completed(new Leader(leader));
     }
-    return isClearlyCloser(nearest, leading)
-        ? reads(nearest.endpoint()).thenCombine(reads(leader), DistanceSurvey::compareReads)
-        : ClientFuture.completed(new NoneCloser());
+    if (isClearlyCloser(nearest, leading)) {
+      return reads(nearest.endpoint()).thenCombine(reads(leader), DistanceSurvey::compareReads);
+    }
+    long lesserNanos = Math.min(leading.least(), nearest.least());
+    boolean differ =
+        Math.abs(leading.least() - nearest.least()) >= Math.max(NEAR_NANOS, lesserNanos);
+    return ClientFuture.completed(differ ? new Undecided() : new NoneCloser());
   }
 
   private static boolean leads(ResponseHeader header) {
@@ -130,16 +137,16 @@ final class DistanceSurvey {
     return gapNanos >= NEAR_NANOS && gapNanos >= near.median() && gapNanos >= 2 * noiseNanos;
   }
 
-  /** A typical read at the follower must save a quarter of the leader's best. */
+  /** A typical read at the follower must save a quarter, and beat the leader's best. */
   private static Result compareReads(Optional<Times> follower, Optional<Times> leader) {
     if (follower.isEmpty() || leader.isEmpty()) {
-      return new NoneCloser();
+      return new Undecided();
     }
     long readNanos = follower.get().median();
-    long leaderNanos = leader.get().least();
-    return readNanos <= leaderNanos - leaderNanos / 4
+    long leaderNanos = leader.get().median();
+    return readNanos <= leaderNanos - leaderNanos / 4 && readNanos < leader.get().least()
         ? new Follower(follower.get().endpoint(), readNanos, leaderNanos)
-        : new NoneCloser();
+        : new Undecided();
   }
 
   private CompletableFuture<Optional<Times>> hellos(EndpointConnection endpoint) {

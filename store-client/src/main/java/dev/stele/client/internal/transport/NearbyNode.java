@@ -149,17 +149,18 @@ public final class NearbyNode {
       }
       hasLeft = true;
       choice = null;
-      surveyLater(now);
+      surveyLater(now, true);
     }
     LOG.atDebug()
         .addKeyValue("endpoint", endpoint)
         .log("no longer preferring the nearby node " + endpoint + ": " + why);
   }
 
-  /** A node that was left is expected back, so the backoff then grows more slowly. */
-  private void surveyLater(long now) {
+  /** The backoff grows more slowly if a node has been left, or if one seems closer. */
+  private void surveyLater(long now, boolean promising) {
     long searchedNanos = now - searchingSinceNanos;
-    long waitNanos = hasLeft ? searchedNanos / 4 : searchedNanos * 2;
+    long waitNanos =
+        hasLeft ? searchedNanos / 4 : promising ? searchedNanos / 2 : searchedNanos * 2;
     surveyNanos = now + Math.max(MIN_INTERVAL_NANOS, Math.min(MAX_INTERVAL_NANOS, waitNanos));
   }
 
@@ -207,7 +208,7 @@ public final class NearbyNode {
     if (before != null && found == null) {
       leave(before.endpoint, "it is not clearly better than the others");
     }
-    if (adopt(surveyed, found, result instanceof OneNetwork)
+    if (adopt(surveyed, found, result)
         && found != null
         && (before == null || before.endpoint != found.endpoint)) {
       LOG.atDebug()
@@ -217,7 +218,7 @@ public final class NearbyNode {
   }
 
   /** Returns false if the result is outdated. */
-  private synchronized boolean adopt(Term surveyed, @Nullable Choice found, boolean oneNetwork) {
+  private synchronized boolean adopt(Term surveyed, @Nullable Choice found, Result result) {
     surveying = false;
     if (!surveyed.equals(term)) {
       return false;
@@ -225,10 +226,10 @@ public final class NearbyNode {
     long now = scheduler.nanoTime();
     chosenNanos = choice == null ? now : chosenNanos;
     choice = found;
-    if (found != null || oneNetwork) {
+    if (found != null || result instanceof OneNetwork) {
       surveyNanos = now + MAX_INTERVAL_NANOS;
     } else {
-      surveyLater(now);
+      surveyLater(now, result instanceof DistanceSurvey.Undecided);
     }
     return true;
   }
