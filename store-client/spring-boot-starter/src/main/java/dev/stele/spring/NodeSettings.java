@@ -31,8 +31,7 @@ import org.springframework.core.env.ConfigurableEnvironment;
  * @param id this instance's
  * @param variables those of a server process that the node must not contradict
  */
-record NodeSettings(
-    Map<String, String> values, String id, boolean restarts, Map<String, String> variables) {
+record NodeSettings(Map<String, String> values, String id, Map<String, String> variables) {
   static final String ID = "node.id";
   static final String DATA_DIR = "node.data-dir";
   static final String NODES = "cluster.nodes";
@@ -94,8 +93,7 @@ record NodeSettings(
     if (!properties.nodes().isEmpty()) {
       putOwnAddresses(values);
     }
-    return new NodeSettings(
-        values, id, properties.restart(), UnknownProperties.variables(environment));
+    return new NodeSettings(values, id, UnknownProperties.variables(environment));
   }
 
   /** The keys that the properties set. {@code binder} is what they were bound with. */

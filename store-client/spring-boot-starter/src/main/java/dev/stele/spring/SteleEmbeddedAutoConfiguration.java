@@ -104,9 +104,13 @@ public class SteleEmbeddedAutoConfiguration {
   static class Node {
     @Bean
     SteleNode steleNode(SteleEmbeddedProperties properties, ConfigurableEnvironment environment) {
-      return TestNode.isWanted(environment)
-          ? TestNode.start(properties, environment)
-          : new SteleNode(NodeSettings.of(properties, environment), () -> {});
+      if (TestNode.isWanted(environment)) {
+        return TestNode.start(properties, environment);
+      }
+      NodeSettings settings = NodeSettings.of(properties, environment);
+      return settings.isListed()
+          ? new SteleNode(settings.build(), properties.restart())
+          : new SteleNode(settings.build(), settings.id(), false, () -> {});
     }
 
     @Bean
@@ -182,7 +186,7 @@ public class SteleEmbeddedAutoConfiguration {
 
     private static SteleHealth health(SteleNode node, BeanFactory beans) {
       Map<String, Object> details = new LinkedHashMap<>();
-      details.put("node", node.settings().id());
+      details.put("node", node.id());
       if (node.isClientOnly()) {
         // Like a node, it is ready only while the cluster can serve it.
         Duration timeout = beans.getBean(SteleProperties.class).healthTimeout();

@@ -48,7 +48,8 @@ public final class SteleNode implements AutoCloseable {
   /** After a node has run for this long, the backoff starts over. */
   private static final Duration STABLE = Duration.ofMinutes(1);
 
-  private final NodeSettings settings;
+  private final String id;
+  private final boolean restart;
   private final StoreConfig config;
   private final List<Consumer<StoreServer>> observers = new ArrayList<>();
   private final CountDownLatch closed = new CountDownLatch(1);
@@ -58,11 +59,17 @@ public final class SteleNode implements AutoCloseable {
   private final AtomicInteger restarts = new AtomicInteger();
 
   /** Returns once the node listens. It does not wait for the other instances. */
-  SteleNode(NodeSettings settings, Runnable afterClose) {
-    this.settings = settings;
+  SteleNode(StoreConfig config, boolean restart) {
+    this(config, config.node().id(), restart, () -> {});
+  }
+
+  /** Runs no node if {@code id} is not the one that is configured. */
+  SteleNode(StoreConfig config, String id, boolean restart, Runnable afterClose) {
+    this.config = config;
+    this.id = id;
+    this.restart = restart;
     this.afterClose = afterClose;
-    config = settings.build();
-    if (settings.isListed()) {
+    if (isListed()) {
       start();
     }
     Thread keeper = new Thread(this::keepRunning, "stele-restart");
@@ -84,8 +91,7 @@ public final class SteleNode implements AutoCloseable {
 
   private boolean hasRemovedData() {
     try {
-      return DataOwner.of(config.node().dataDir())
-          .equals(Optional.of(new DataOwner(settings.id(), true)));
+      return DataOwner.of(config.node().dataDir()).equals(Optional.of(new DataOwner(id, true)));
     } catch (IOException | StartException unreadable) {
       return false; // The start's own failure is reported.
     }
@@ -101,7 +107,7 @@ public final class SteleNode implements AutoCloseable {
     StoreServer current = server;
     if (current == null) {
       throw new IllegalStateException(
-          "instance " + settings.id() + " is only a client, and runs no node: see isClientOnly()");
+          "instance " + id + " is only a client, and runs no node: see isClientOnly()");
     }
     return current;
   }
@@ -112,8 +118,12 @@ public final class SteleNode implements AutoCloseable {
     return current == null || current.wasRemoved();
   }
 
-  NodeSettings settings() {
-    return settings;
+  String id() {
+    return id;
+  }
+
+  private boolean isListed() {
+    return id.equals(config.node().id());
   }
 
   /** At an instance that is not listed, the configuration of the first node. */
@@ -160,7 +170,7 @@ public final class SteleNode implements AutoCloseable {
         if (System.nanoTime() - sinceNanos > STABLE.toNanos()) {
           pauseMillis = FIRST_PAUSE_MILLIS;
         }
-        if (!settings.restarts()
+        if (!restart
             || server().fault().isEmpty()
             || closed.await(pauseMillis, TimeUnit.MILLISECONDS)) {
           return;
@@ -177,10 +187,10 @@ public final class SteleNode implements AutoCloseable {
   }
 
   private void warnIfRemoved() {
-    if (settings.isListed()) {
+    if (isListed()) {
       LOG.warn(
           "instance {} is only a client of Stele, because its node was removed from the cluster.{}",
-          settings.id(),
+          id,
           config.tls().cert().isEmpty()
               ? ""
               : " The cluster denies that node's certificate, so stele.tls.* must name a client's");

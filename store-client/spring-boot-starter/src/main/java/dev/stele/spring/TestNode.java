@@ -132,9 +132,9 @@ final class TestNode {
     }
     NodeSettings.putOwnAddresses(values);
     try {
-      NodeSettings settings =
-          new NodeSettings(values, values.getOrDefault(ID, ""), restarts, Map.of());
-      SteleNode node = new SteleNode(settings, () -> delete(temporary));
+      NodeSettings settings = new NodeSettings(values, values.getOrDefault(ID, ""), Map.of());
+      SteleNode node =
+          new SteleNode(settings.build(), settings.id(), restarts, () -> delete(temporary));
       LOG.info(
           "this test's Stele node runs alone, at {} and in {}. Set stele.test.isolate-node=false to run it as configured",
           node.server().apiAddress(),
