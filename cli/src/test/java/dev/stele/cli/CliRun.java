@@ -29,6 +29,11 @@ public final class CliRun {
   private boolean brokenPipe;
   private Path directory = Path.of("").toAbsolutePath();
 
+  static {
+    // On Windows, picocli takes TERM=xterm for a terminal.
+    System.setProperty("picocli.ansi", "false");
+  }
+
   /** Where nothing can be written. */
   private static final class Broken extends OutputStream {
     private final String why;
@@ -106,7 +111,10 @@ public final class CliRun {
             store::open);
     int code =
         commands == null ? Cli.run(terminal, args) : CommandRunner.run(terminal, commands, args);
-    return new Result(
-        code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+    return new Result(code, text(out), text(err));
+  }
+
+  private static String text(ByteArrayOutputStream bytes) {
+    return bytes.toString(StandardCharsets.UTF_8).replace(System.lineSeparator(), "\n");
   }
 }

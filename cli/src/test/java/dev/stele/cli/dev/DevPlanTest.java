@@ -18,6 +18,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 final class DevPlanTest {
@@ -33,7 +35,11 @@ final class DevPlanTest {
 
   @Test
   void theConfigurationOfEachNodeIsRight() throws IOException {
-    DevPlan plan = DevPlan.create(folder.resolve("it's \"here\": ü"), 3, 8400);
+    DevPlan plan =
+        DevPlan.create(
+            folder.resolve(OS.WINDOWS.isCurrentOs() ? "it's #here ü" : "it's \"here\": ü"),
+            3,
+            8400);
     plan.save();
     for (DevNode node : plan.all()) {
       ConfigSources sources = ConfigSources.none().withFile(node.config());
@@ -70,6 +76,7 @@ final class DevPlanTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs POSIX permissions")
   void secretIsOwnerOnlyAndAbsentFromText() throws IOException {
     DevPlan plan = DevPlan.create(folder, 1, 8400);
     plan.save();

@@ -22,7 +22,8 @@ final class ServerLogTest {
     String line = logged(LogFormat.TEXT);
     assertThat(line)
         .endsWith(
-            " WARN  Any: one | two node=n7 term=3 revision=9 said=\"a \\\"b\\\" c=d\" empty=\"\"\n");
+            " WARN  Any: one | two node=n7 term=3 revision=9 said=\"a \\\"b\\\" c=d\" empty=\"\""
+                + System.lineSeparator());
   }
 
   @Test

@@ -14,23 +14,21 @@ import dev.stele.tls.internal.FileNames;
 import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
-import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
@@ -152,7 +150,7 @@ public final class DirectoryTarget implements ReplicaOutput {
     }
     taken.clear();
     taken.addAll(ignoresCase ? files : Set.of());
-    Files.walkFileTree(folder, new Cleaner(files));
+    deleteExcept(files);
   }
 
   /** Equal for the paths of one file. */
@@ -256,19 +254,20 @@ public final class DirectoryTarget implements ReplicaOutput {
   }
 
   /** Deletes the files of facts that were deleted while no replica maintained the directory. */
-  private final class Cleaner extends SimpleFileVisitor<Path> {
-    private final Set<String> wanted;
-
-    Cleaner(Set<String> wanted) {
-      this.wanted = Collections.unmodifiableSet(wanted);
+  private void deleteExcept(Set<String> wanted) throws IOException {
+    // Listed first: a directory that is being listed may not be deletable on Windows.
+    List<Path> stale;
+    try (Stream<Path> found =
+        Files.find(folder, Integer.MAX_VALUE, (file, kind) -> !kind.isDirectory())) {
+      stale =
+          found
+              .filter(file -> !wanted.contains(name(file)) && !folder.equals(file.getParent()))
+              .toList();
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
     }
-
-    @Override
-    public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-      if (!wanted.contains(name(file)) && !file.getParent().equals(folder)) {
-        delete(file);
-      }
-      return FileVisitResult.CONTINUE;
+    for (Path file : stale) {
+      delete(file);
     }
   }
 

@@ -17,6 +17,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 final class CertCommandTest {
@@ -67,8 +68,10 @@ final class CertCommandTest {
     TlsContext node = TlsContext.ofNode(files("n0"), "prod", "n0", Clock.systemUTC());
     assertThat(node.warning()).isEmpty();
     TlsContext.ofClient(files("alice"));
-    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file("ca.key"))))
-        .isEqualTo("rw-------");
+    if (!OS.WINDOWS.isCurrentOs()) {
+      assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file("ca.key"))))
+          .isEqualTo("rw-------");
+    }
     assertThat(cert("node", "n0", "--host", "10.0.0.1", "--replace").code()).isZero();
     assertThat(node.refresh()).isTrue();
   }

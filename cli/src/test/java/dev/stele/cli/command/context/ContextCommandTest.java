@@ -17,6 +17,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 final class ContextCommandTest {
@@ -112,6 +114,7 @@ final class ContextCommandTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs POSIX permissions")
   void fileIsOwnerOnlyAndKeepsUnknownFields() throws IOException {
     cli.environment.put("XDG_CONFIG_HOME", home.resolve("config").toString());
     ok("context", "add", "prod", "--endpoints", "a:1");

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 
 /** Each key has a file of its own, within the folder. */
 final class FactFilesTest {
@@ -18,23 +19,24 @@ final class FactFilesTest {
 
   @Test
   void ordinaryKeysAreNotEscaped() {
-    assertThat(FactFiles.path("desired/prod/web")).hasToString("desired/prod/web.json");
-    assertThat(FactFiles.path("config/a_b-c.v2")).hasToString("config/a_b-c.v2.json");
+    assertThat(FactFiles.path("desired/prod/web")).isEqualTo(Path.of("desired/prod/web.json"));
+    assertThat(FactFiles.path("config/a_b-c.v2")).isEqualTo(Path.of("config/a_b-c.v2.json"));
   }
 
   @Test
   void specialPathCharactersArePercentEncoded() {
+    String up = OS.WINDOWS.isCurrentOs() ? "%2E%2E" : "%2E.";
     assertThat(FactFiles.path("desired/../../etc/passwd"))
-        .hasToString("desired/%2E./%2E./etc/passwd.json");
-    assertThat(FactFiles.path("desired/.")).hasToString("desired/%2E.json");
+        .isEqualTo(Path.of("desired", up, up, "etc/passwd.json"));
+    assertThat(FactFiles.path("desired/.")).isEqualTo(Path.of("desired/%2E.json"));
     assertThat(FactFiles.path("desired/a:b\\c d\u00fc"))
-        .hasToString("desired/a%3Ab%5Cc%20d%C3%BC.json");
+        .isEqualTo(Path.of("desired/a%3Ab%5Cc%20d%C3%BC.json"));
   }
 
   @Test
   void aFileIsNeverWhereAnotherKeyNeedsAFolder() {
-    assertThat(FactFiles.path("desired/a")).hasToString("desired/a.json");
-    assertThat(FactFiles.path("desired/a.json/b")).hasToString("desired/a%2Ejson/b.json");
+    assertThat(FactFiles.path("desired/a")).isEqualTo(Path.of("desired/a.json"));
+    assertThat(FactFiles.path("desired/a.json/b")).isEqualTo(Path.of("desired/a%2Ejson/b.json"));
   }
 
   @Test

@@ -83,6 +83,7 @@ final class DirectoryTargetTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs symbolic links")
   void nextChangeRemovesLeftoversOfAnInterruptedOne() throws IOException {
     DirectoryTarget target = DirectoryTarget.open(directory);
     target.show(Facts.of(1, "settings/a"));
