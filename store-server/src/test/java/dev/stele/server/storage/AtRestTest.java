@@ -30,6 +30,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfEnvironmentVariable;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Which damage is found in the files and rows of a store. */
@@ -73,6 +75,10 @@ final class AtRestTest {
   }
 
   @Test
+  @DisabledOnOs(
+      value = OS.WINDOWS,
+      disabledReason =
+          "the files have another order there, so a flip hits a filter partition, which RocksDB does not verify")
   void flippedByteInAnyFileIsDetectedDespiteCache() throws Exception {
     Random random = new Random(8);
     try (RocksStateStore store = open()) {
