@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;
+import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -77,7 +78,7 @@ final class JepsenCheckCommandTest {
     }
     for (String named : List.of("report", "report/histories")) {
       Result result = new CliRun(JepsenCommand::commands).in(folder).run("jepsen", "check", named);
-      assertThat(result.out().lines())
+      assertThat(result.out().replace(File.separatorChar, '/').lines())
           .containsExactly(
               "report/histories/hash-good.jsonl: valid; 3 operations, checked by hash",
               "report/histories/register-good.jsonl: valid; 7 operations, checked by register,"

@@ -8,6 +8,7 @@ import dev.stele.bench.BenchCommand;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,7 +68,7 @@ final class BenchCompareCommandTest {
     assertThat(document.get("contenders").get(1).get("missing").asText())
         .startsWith("no etcd on the PATH");
     assertThat(document.get("directory").asText())
-        .startsWith(folder.resolve("bench-results") + "/");
+        .startsWith(folder.resolve("bench-results") + File.separator);
   }
 
   @Test

@@ -20,7 +20,6 @@ public final class NettySetup {
     NativeLoader.offer(dataDirectory);
     System.getProperties().putIfAbsent(FLIGHT_RECORDER, "false");
     NativeLoader.directNetty("io.grpc.netty.shaded.io.netty.native.workdir");
-    NativeLoader.directNetty("org.apache.ratis.thirdparty.io.netty.native.workdir");
   }
 
   /** Loads the native library and the allocator. */

@@ -16,6 +16,7 @@ import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The copy on the disk, and its comparison with etcd. */
@@ -41,8 +42,11 @@ final class LocalCopyTest {
           assertThat(list(copy.read())).isEqualTo(List.copyOf(model.values()));
         }
       }
-      assertThat(folder).as("its files have no names").isEmptyDirectory();
+      if (!OS.WINDOWS.isCurrentOs()) {
+        assertThat(folder).as("its files have no names").isEmptyDirectory();
+      }
     }
+    assertThat(folder).isEmptyDirectory();
   }
 
   @Test
