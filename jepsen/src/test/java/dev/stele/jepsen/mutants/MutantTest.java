@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 final class MutantTest {
@@ -39,6 +41,7 @@ final class MutantTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "fault tests need Linux")
   void aServerGetsTheRuleAndTheAgentThatReadsIt(@TempDir Path folder) throws IOException {
     String options =
         Activation.environment(Mutant.GUARD_IGNORED, folder).getOrDefault("JDK_JAVA_OPTIONS", "");

@@ -15,6 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A long campaign resumes after an interruption, if the build is the same. */
@@ -33,12 +35,14 @@ final class CampaignTest {
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "fault tests need Linux")
   void repeatsRunsOfAnotherBuild() throws Exception {
     assertThat(resume("another").problems()).hasSize(1);
     assertThat(progress.get(0)).endsWith(": was run by another build before");
   }
 
   @Test
+  @DisabledOnOs(value = OS.WINDOWS, disabledReason = "fault tests need Linux")
   void repeatsRunsOfAnUnknownBuild() throws Exception {
     assertThat(resume(null).problems()).hasSize(1);
   }
