@@ -130,12 +130,13 @@ final class NearbyNodeTest {
     assertThat(c.calls(GetRequest.class)).isZero();
   }
 
-  @Test
-  void aNodeThatWasSlowAtFirstIsSoonFound() {
-    takes(c, 1, 200);
+  @ParameterizedTest
+  @ValueSource(ints = {1, 60_000})
+  void aNodeThatWasSlowOrSilentAtFirstIsSoonFound(int helloMillis) {
+    takes(c, helloMillis, 200);
     getFor(30);
     takes(c, 1, 61);
-    assertThat(getFor(18)).isEqualTo(61);
+    assertThat(getFor(22)).isEqualTo(61);
   }
 
   @Test

@@ -48,7 +48,7 @@ final class DistanceSurvey {
 
   record NoneCloser() implements Result {}
 
-  /** A node seems closer, but the times are too noisy, or its reads are no faster for now. */
+  /** A node is down, or one seems closer but the times are noisy or its reads are no faster. */
   record Undecided() implements Result {}
 
   /** The leader is clearly closer than all other nodes. */
@@ -94,7 +94,8 @@ final class DistanceSurvey {
         .thenApply(
             result -> {
               all.stream().filter(it -> !isNeeded(it, result)).forEach(EndpointConnection::rest);
-              return result;
+              boolean missing = hellos.stream().anyMatch(it -> it.join().isEmpty());
+              return missing && result instanceof NoneCloser ? new Undecided() : result;
             });
   }
 

@@ -156,7 +156,7 @@ public final class NearbyNode {
         .log("no longer preferring the nearby node " + endpoint + ": " + why);
   }
 
-  /** The backoff grows more slowly if a node has been left, or if one seems closer. */
+  /** The backoff grows more slowly if a node has been left, or may yet prove closer. */
   private void surveyLater(long now, boolean promising) {
     long searchedNanos = now - searchingSinceNanos;
     long waitNanos =
