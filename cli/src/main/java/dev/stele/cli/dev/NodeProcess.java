@@ -4,6 +4,7 @@ package dev.stele.cli.dev;
 import dev.stele.cli.Platform;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
+import java.lang.ref.Reference;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,6 +12,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -111,8 +113,12 @@ public final class NodeProcess {
         new ProcessBuilder(command)
             .directory(node.directory().toFile())
             .redirectInput(launch.bound() ? Redirect.PIPE : Redirect.from(Redirect.DISCARD.file()));
-    ProcessHandle handle =
-        ChildProcess.start(node.id(), builder, launch.variables(), node.log()).process().toHandle();
+    Process process =
+        ChildProcess.start(node.id(), builder, launch.variables(), node.log()).process();
+    // On Windows, collecting the Process would close the node's stdin, and so stop a bound node.
+    CompletableFuture<Void> unused =
+        process.onExit().thenRun(() -> Reference.reachabilityFence(process));
+    ProcessHandle handle = process.toHandle();
     long startedMillis = handle.info().startInstant().orElse(Instant.now()).toEpochMilli();
     Files.writeString(node.pidFile(), handle.pid() + " " + startedMillis + "\n");
     return new NodeProcess(node, handle);
