@@ -4,7 +4,6 @@ package dev.stele.cli.dev;
 import dev.stele.cli.Platform;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.lang.ref.Reference;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -115,9 +114,8 @@ public final class NodeProcess {
             .redirectInput(launch.bound() ? Redirect.PIPE : Redirect.from(Redirect.DISCARD.file()));
     Process process =
         ChildProcess.start(node.id(), builder, launch.variables(), node.log()).process();
-    // On Windows, collecting the Process would close the node's stdin, and so stop a bound node.
-    CompletableFuture<Void> unused =
-        process.onExit().thenRun(() -> Reference.reachabilityFence(process));
+    // Keeps it reachable: on Windows, collecting it would close the stdin of a bound node.
+    CompletableFuture<Process> unused = process.onExit().thenApply(exited -> process);
     ProcessHandle handle = process.toHandle();
     long startedMillis = handle.info().startInstant().orElse(Instant.now()).toEpochMilli();
     Files.writeString(node.pidFile(), handle.pid() + " " + startedMillis + "\n");
