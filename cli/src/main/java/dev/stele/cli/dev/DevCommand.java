@@ -28,6 +28,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -363,7 +364,7 @@ public final class DevCommand extends OutputCommand {
               ? "set \"STELE_CA=%s\" & set \"STELE_CERT=%s\""
               : "export STELE_CA='%s' STELE_CERT='%s'";
       char quote = Platform.IS_WINDOWS ? '"' : '\'';
-      print(variables.formatted(plan.authority(), plan.adminFile()));
+      print(String.format(Locale.ROOT, variables, plan.authority(), plan.adminFile()));
       print("for read-only access: --cert " + quote + plan.readerFile() + quote);
     }
   }
