@@ -359,8 +359,16 @@ final class ConfigComparison {
       return limits;
     }
 
+    public String getDbUrl() {
+      return dbUrl;
+    }
+
     public void setDbUrl(String dbUrl) {
       this.dbUrl = dbUrl;
+    }
+
+    public String getTitle() {
+      return title;
     }
 
     public void setTitle(String title) {
@@ -388,8 +396,16 @@ final class ConfigComparison {
     private int size = 8;
     private int idle = 2;
 
+    public int getSize() {
+      return size;
+    }
+
     public void setSize(int size) {
       this.size = size;
+    }
+
+    public int getIdle() {
+      return idle;
     }
 
     public void setIdle(int idle) {

@@ -107,6 +107,10 @@ final class ConfigImportIT {
       }
     }
 
+    public List<String> getHostNames() {
+      return hostNames;
+    }
+
     public void setHostNames(List<String> hostNames) {
       this.hostNames = hostNames;
     }

@@ -13,19 +13,23 @@ import dev.stele.spring.internal.HealthDetails;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.event.ApplicationStartedEvent;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
@@ -45,10 +49,16 @@ final class ConfigRefresher
   private final SteleConfigProperties properties;
   private final ConfigurableApplicationContext context;
   private final MutablePropertySources sources;
-  private final TrialBindings trials;
+  private final Supplier<Binder> binder;
   private final Consumer<Set<String>> refreshBeans;
   private final Map<String, CurrentDocument> documents = new ConcurrentHashMap<>();
   private final Map<String, Replica> replicas = new ConcurrentHashMap<>();
+
+  /**
+   * The newest versions that beans have refused. A change of another document can make them valid.
+   */
+  private final Map<String, ImportedDocument> waiting = new TreeMap<>();
+
   private volatile @Nullable String cacheProblem;
   private volatile Set<String> orderDifference = Set.of();
   private volatile boolean running;
@@ -59,12 +69,12 @@ final class ConfigRefresher
       StoreClient client,
       SteleConfigProperties properties,
       ConfigurableApplicationContext context,
-      TrialBindings trials,
+      Supplier<Binder> binder,
       Consumer<Set<String>> refreshBeans) {
     this.client = client;
     this.properties = properties;
     this.context = context;
-    this.trials = trials;
+    this.binder = binder;
     this.refreshBeans = refreshBeans;
     this.sources = context.getEnvironment().getPropertySources();
     for (PropertySource<?> source : sources) {
@@ -92,14 +102,27 @@ final class ConfigRefresher
                 imported.origin() == Origin.CACHE ? "with the cached version" : "without it");
           }
           if (properties.refresh()) {
-            replicas.put(
-                key,
-                client
-                    .replica(Selector.key(imported.key()))
-                    .validator(view -> apply(key, current, view))
-                    .start());
+            follow(key);
           }
         });
+  }
+
+  private synchronized void follow(String key) {
+    CurrentDocument current = document(key);
+    if (running && !replicas.containsKey(key)) {
+      replicas.put(
+          key,
+          client
+              .replica(Selector.key(current.version().key()))
+              .validator(view -> apply(key, current, view))
+              .start());
+    }
+  }
+
+  /** A replica cannot take back a refusal. Closing it waits for its validator, so holds no lock. */
+  private void followAgain(String key) {
+    Optional.ofNullable(replicas.remove(key)).ifPresent(Replica::close);
+    follow(key);
   }
 
   /** Only now have all beans accepted the documents: refresh-scoped ones are created last. */
@@ -114,14 +137,21 @@ final class ConfigRefresher
       return Verdict.refuse("the application is stopping");
     }
     ImportedDocument before = current.version();
+    waiting.remove(key);
     try {
-      ImportedDocument next =
+      waiting.put(
+          key,
           before.with(
-              view.get(before.key()).map(Fact::body), Origin.STORE, context.getEnvironment());
-      replace(current, next);
-    } catch (RuntimeException e) {
-      LOG.warn("refused the new version of {}, and kept the last good one", key, e);
-      return Verdict.refuse(Objects.requireNonNullElse(e.getMessage(), e.toString()));
+              view.get(before.key()).map(Fact::body), Origin.STORE, context.getEnvironment()));
+    } catch (IllegalArgumentException malformed) {
+      return refuse(key, String.valueOf(malformed.getMessage()));
+    }
+    Optional<String> refusal = attempt(Set.of(key));
+    if (refusal.isPresent() || !current.version().sections().equals(before.sections())) {
+      retryWaiting(key);
+    }
+    if (waiting.containsKey(key)) {
+      return refuse(key, refusal.orElseThrow());
     }
     if (!current.version().document().equals(before.document())) {
       compareWithSpringOrder();
@@ -130,18 +160,81 @@ final class ConfigRefresher
     return Verdict.accept();
   }
 
-  private void replace(CurrentDocument current, ImportedDocument next) {
-    ImportedDocument before = current.version();
-    Set<String> changed = next.difference(before);
-    if (changed.isEmpty()) {
-      current.switchTo(next, sources);
-      return;
+  private static Verdict refuse(String key, String reason) {
+    LOG.warn("refused the new version of {}, and kept the last good one: {}", key, reason);
+    return Verdict.refuse(reason);
+  }
+
+  /** Tries the refused versions together, as a new start would, and then each alone. */
+  private void retryWaiting(String changed) {
+    Set<String> keys = new TreeSet<>(waiting.keySet());
+    if (keys.size() > 1) {
+      attempt(keys);
     }
-    trials.change(
-        () -> current.switchTo(next, sources),
-        () -> current.switchTo(before, sources),
-        () -> refreshBeans.accept(changed));
-    LOG.info("refreshed {} from {}", changed, next.key().text());
+    if (!waiting.containsKey(changed)) {
+      List.copyOf(waiting.keySet()).forEach(key -> attempt(Set.of(key)));
+    }
+    keys.stream()
+        .filter(key -> !key.equals(changed) && !waiting.containsKey(key))
+        .forEach(
+            key ->
+                CompletableFuture.delayedExecutor(0, TimeUnit.SECONDS)
+                    .execute(() -> followAgain(key)));
+  }
+
+  /** Switches to waiting versions, or returns why not. */
+  private Optional<String> attempt(Set<String> keys) {
+    Map<String, ImportedDocument> before = new TreeMap<>();
+    Map<String, ImportedDocument> next = new TreeMap<>(waiting);
+    next.keySet().retainAll(keys);
+    Set<String> changed = new TreeSet<>();
+    next.forEach(
+        (key, version) -> {
+          before.put(key, document(key).version());
+          changed.addAll(version.difference(before.get(key)));
+        });
+    try {
+      if (changed.isEmpty()) {
+        switchTo(next);
+      } else {
+        change(before, next, changed);
+        LOG.info("refreshed {} from {}", changed, String.join(", ", keys));
+      }
+    } catch (RuntimeException refused) {
+      return Optional.of(Refusal.reason(refused) + "; changed: " + changed);
+    }
+    waiting.keySet().removeAll(keys);
+    return Optional.empty();
+  }
+
+  private void change(
+      Map<String, ImportedDocument> before,
+      Map<String, ImportedDocument> next,
+      Set<String> changed) {
+    List<Runnable> conversions = TrialBindings.conversions(context, binder.get());
+    List<Runnable> validations = TrialBindings.validations(context);
+    boolean settersRan = false;
+    switchTo(next);
+    try {
+      conversions.forEach(Runnable::run);
+      settersRan = true;
+      validations.forEach(Runnable::run);
+      refreshBeans.accept(changed);
+    } catch (RuntimeException refused) {
+      switchTo(before);
+      if (settersRan) {
+        refreshBeans.accept(changed);
+      }
+      throw refused;
+    }
+  }
+
+  private void switchTo(Map<String, ImportedDocument> versions) {
+    versions.forEach((key, version) -> document(key).switchTo(version, sources));
+  }
+
+  private CurrentDocument document(String key) {
+    return Objects.requireNonNull(documents.get(key));
   }
 
   private void compareWithSpringOrder() {

@@ -85,10 +85,7 @@ record ImportedDocument(
       if (legacy.isPresent() && !(e instanceof InvalidConfigDataPropertyException)) {
         return new ImportedDocument(key, required, false, next, from, legacy.get(), null);
       }
-      // The YAML parser quotes the document in indented lines, which may contain secrets.
-      String why =
-          String.valueOf(e.getMessage()).replaceAll("\n {4}.*", "").replaceAll("\\s+", " ");
-      throw new IllegalArgumentException(key.text() + " is malformed: " + why.strip());
+      throw new IllegalArgumentException(key.text() + " is malformed: " + Refusal.ofSyntax(e));
     } finally {
       thread.setContextClassLoader(own);
     }

@@ -3,10 +3,12 @@ package dev.stele.spring.config;
 
 import dev.stele.client.StoreClient;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -33,14 +35,8 @@ public class SteleConfigAutoConfiguration {
   }
 
   @Bean
-  static TrialBindings steleTrialBindings(ConfigurableApplicationContext context) {
-    // Setters can have side effects, so a released application that never rebinds is spared them.
-    return new TrialBindings(
-        context,
-        hasCloud(context)
-            || context
-                .getEnvironment()
-                .getProperty(StartupImport.SPRING_ORDER, boolean.class, false));
+  static PropertyDefaults stelePropertyDefaults(ConfigurableApplicationContext context) {
+    return new PropertyDefaults(context, hasCloud(context));
   }
 
   @Bean
@@ -48,13 +44,13 @@ public class SteleConfigAutoConfiguration {
       StoreClient client,
       SteleConfigProperties properties,
       ConfigurableApplicationContext context,
-      TrialBindings trials) {
+      PropertyDefaults defaults) {
     return new ConfigRefresher(
         client,
         properties,
         context,
-        trials,
-        hasCloud(context) ? changed -> CloudBeans.refresh(context, changed) : changed -> {});
+        defaults::binder,
+        hasCloud(context) ? CloudBeans.refresher(context) : changed -> {});
   }
 
   private static boolean hasCloud(ConfigurableApplicationContext context) {
@@ -64,7 +60,17 @@ public class SteleConfigAutoConfiguration {
 
   /** Loaded only with spring-cloud-context. */
   private static final class CloudBeans {
-    static void refresh(ConfigurableApplicationContext context, Set<String> changed) {
+    static Consumer<Set<String>> refresher(ConfigurableApplicationContext context) {
+      LogLevels levels =
+          new LogLevels(
+              context.getEnvironment(), LoggingSystem.get(LoggingSystem.class.getClassLoader()));
+      return changed -> {
+        levels.beforeRefresh();
+        refresh(context, changed);
+      };
+    }
+
+    private static void refresh(ConfigurableApplicationContext context, Set<String> changed) {
       context.publishEvent(new EnvironmentChangeEvent(context, changed));
       context.getBeanProvider(RefreshScope.class).ifAvailable(RefreshScope::refreshAll);
       // Creates the beans now, so that a bad value fails the refresh instead of later requests.

@@ -1,0 +1,364 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import static dev.stele.spring.CloudApplications.eventually;
+import static dev.stele.spring.CloudApplications.health;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.ConfigDocument;
+import dev.stele.server.testing.LocalCluster;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.InitializingBean;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+
+/** What a change of a document does to beans that are in use. */
+final class ConfigRebindIT {
+  private static final List<String> SETTER_CALLS = new CopyOnWriteArrayList<>();
+
+  private static LocalCluster cluster;
+  private static StoreClient store;
+  private static int documents;
+
+  private final String name = "rebind" + documents++;
+  private ConfigurableApplicationContext app;
+
+  @BeforeAll
+  static void startCluster() throws InterruptedException {
+    cluster = LocalCluster.start(1);
+    store = CloudApplications.client(cluster);
+  }
+
+  @AfterEach
+  void stopApplication() {
+    app.close();
+  }
+
+  @AfterAll
+  static void stopCluster() {
+    store.close();
+    cluster.close();
+  }
+
+  @Import(ConfigImportIT.Application.class)
+  @EnableConfigurationProperties({Mailer.class, Settings.class})
+  static class Application {
+    @Bean
+    Audit audit() {
+      return new Audit();
+    }
+  }
+
+  static class Audit {
+    final Queue<String> pending = new LinkedBlockingQueue<>();
+
+    public Queue<String> getPending() {
+      return pending;
+    }
+  }
+
+  /** A component with work in progress, whose setters have effects. */
+  @ConfigurationProperties("mailer")
+  static class Mailer {
+    final Queue<String> outbox = new LinkedBlockingQueue<>(5);
+    @Autowired Audit audit;
+    ExecutorService workers = Executors.newFixedThreadPool(1);
+    String url = "";
+    String connectedTo = "";
+
+    public Audit getAudit() {
+      return audit;
+    }
+
+    public String getUrl() {
+      return url;
+    }
+
+    public void setUrl(String next) {
+      SETTER_CALLS.add(next);
+      if (!next.equals(url)) {
+        url = next;
+        connectedTo = next;
+      }
+    }
+
+    public void setThreads(int threads) {
+      workers.shutdown();
+      workers = Executors.newFixedThreadPool(threads);
+    }
+
+    public void setTimeout(Duration timeout) {
+      SETTER_CALLS.add(timeout.toString());
+    }
+  }
+
+  @ConfigurationProperties("settings")
+  static class Settings implements InitializingBean {
+    private final Range range = new Range();
+    private final List<String> tags = new ArrayList<>(List.of("default"));
+    private final Map<String, Range> ranges = new TreeMap<>();
+    private Map<String, String> routes = new ConcurrentHashMap<>(Map.of("code", "1"));
+    private @Nullable Range extra;
+    private @Nullable String label;
+    private Duration delay = Duration.ZERO;
+
+    public Duration getDelay() {
+      return delay;
+    }
+
+    public void setDelay(Duration delay) {
+      this.delay = delay;
+    }
+
+    public Range getRange() {
+      return range;
+    }
+
+    public List<String> getTags() {
+      return tags;
+    }
+
+    public Map<String, Range> getRanges() {
+      return ranges;
+    }
+
+    public Map<String, String> getRoutes() {
+      return Collections.unmodifiableMap(routes);
+    }
+
+    public void setRoutes(Map<String, String> routes) {
+      this.routes = new ConcurrentHashMap<>(routes);
+    }
+
+    public @Nullable Range getExtra() {
+      return extra;
+    }
+
+    public void setExtra(@Nullable Range extra) {
+      this.extra = extra;
+    }
+
+    public @Nullable String getLabel() {
+      return label;
+    }
+
+    public void setLabel(@Nullable String label) {
+      this.label = label;
+    }
+
+    @Override
+    public void afterPropertiesSet() {
+      if (range.min > range.max) {
+        throw new IllegalStateException("too large for " + label);
+      }
+    }
+
+    @Override
+    public String toString() {
+      return range + " " + tags + ranges + new TreeMap<>(routes) + extra + " " + label + delay;
+    }
+  }
+
+  static class Range {
+    private int min;
+    private int max = 10;
+
+    public int getMin() {
+      return min;
+    }
+
+    public void setMin(int min) {
+      this.min = min;
+    }
+
+    public int getMax() {
+      return max;
+    }
+
+    public void setMax(int max) {
+      this.max = max;
+    }
+
+    @Override
+    public String toString() {
+      return min + ".." + max;
+    }
+  }
+
+  private void start(String text) {
+    put(name, text);
+    app = run();
+  }
+
+  private ConfigurableApplicationContext run() {
+    return CloudApplications.of(Application.class, cluster)
+        .run("--spring.config.import=stele:" + name);
+  }
+
+  private static void put(String document, String text) {
+    store
+        .facts()
+        .put(Keys.config(document), ConfigDocument.text("", text))
+        .orTimeout(60, TimeUnit.SECONDS)
+        .join();
+  }
+
+  private void accept(String text) {
+    String marker = "" + documents++;
+    put(name, text + "\nmarker: " + marker);
+    eventually(() -> assertThat(settled("${marker}")).isEqualTo(marker));
+  }
+
+  /** The reason must differ from that of the previous refusal. */
+  private void refuse(String text, String reason) {
+    put(name, text);
+    eventually(() -> assertThat(health(app)).contains(reason));
+  }
+
+  /** Waits for a refresh in progress. */
+  private String settled(String placeholder) {
+    synchronized (app.getBean("steleConfigRefresher")) {
+      return app.getEnvironment().resolvePlaceholders(placeholder);
+    }
+  }
+
+  private static Logger logger(String name) {
+    return (Logger) LoggerFactory.getLogger(name);
+  }
+
+  @Test
+  void aChangeRunsEachSetterOnceAndLeavesWorkInProgressAlone() {
+    SETTER_CALLS.clear();
+    start("mailer: {url: a, threads: 2}");
+    Mailer mailer = app.getBean(Mailer.class);
+    mailer.outbox.add("mail");
+    mailer.audit.pending.add("event");
+    accept("mailer: {url: b, threads: 3}");
+    refuse("mailer: {url: c, threads: 4, timeout: 5 secs}", "Could not bind mailer.timeout");
+    assertThat(SETTER_CALLS).containsExactly("a", "b");
+    assertThat(mailer.connectedTo).isEqualTo("b");
+    accept("");
+    assertThat(mailer.connectedTo).isEmpty();
+    assertThat(mailer.outbox).containsExactly("mail");
+    assertThat(app.getBean(Audit.class).pending).containsExactly("event");
+    assertThat(mailer.workers.isShutdown()).isFalse();
+  }
+
+  @Test
+  void aChangeEqualsANewStartAndARefusalLeavesNothing() {
+    String all =
+        "settings: {range.min: 1, tags: [a, b], ranges: {x.min: 1, y.max: 2}, label: l,"
+            + " routes: {code: 2, a.b: 3, Up: 4}, extra.max: 5, delay: 1s}";
+    start(all);
+    Settings settings = app.getBean(Settings.class);
+    for (String text :
+        List.of(
+            "settings: {range.max: 20, ranges.y.min: 1, routes.up: 5, extra.min: 1}",
+            all,
+            "settings: {tags: c, delay: ''}",
+            "")) {
+      accept(text);
+      String expected;
+      try (var fresh = run()) {
+        expected = fresh.getBean(Settings.class).toString();
+      }
+      assertThat(settings).hasToString(expected);
+      eventually(() -> assertThat(health(app)).doesNotContain("refused"));
+      refuse(all.replace("range.min: 1", "range.min: 99"), "IllegalStateException");
+      assertThat(settings).hasToString(expected);
+    }
+  }
+
+  @Test
+  void aMapKeepsTheEntriesThatTheApplicationAdded() {
+    start("settings.ranges.x.min: 1");
+    Map<String, Range> ranges = app.getBean(Settings.class).getRanges();
+    ranges.put("own", new Range());
+    accept("settings.ranges.y.min: 1");
+    assertThat(ranges).containsOnlyKeys("own", "y");
+  }
+
+  @Test
+  void loggingLevelsAreCheckedUndoneAndReset() {
+    start("logging.level.rebind.first: DEBUG");
+    logger("rebind.second").setLevel(Level.ERROR);
+    refuse("logging.level.rebind.first: LOUD", "Could not bind logging.level.rebind.first");
+    refuse("logging.level.rebind.second: TRACE\nlimit: many", "scopedTarget.limit");
+    assertThat(logger("rebind.first").getLevel()).isEqualTo(Level.DEBUG);
+    assertThat(logger("rebind.second").getLevel()).isEqualTo(Level.ERROR);
+    accept("");
+    assertThat(logger("rebind.first").getLevel()).isNull();
+  }
+
+  @Test
+  void aRefusedDocumentAppliesOnceAnotherMakesItValid() {
+    start("");
+    Range range = app.getBean(Settings.class).getRange();
+    refuse("settings.range.min: 20", "refused");
+    put(name + "-default", "settings.range.max: 50");
+    eventually(() -> assertThat(health(app)).doesNotContain("refused"));
+    assertThat(range).hasToString("20..50");
+    refuse("settings.range.min: 60", "refused");
+    put(name + "-default", "settings.range.max: 70");
+    eventually(() -> assertThat(health(app)).doesNotContain("refused"));
+    assertThat(range).hasToString("60..70");
+  }
+
+  @Test
+  void aRefusalNamesThePlaceAndTheKindButNoValue() {
+    start("");
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    logger("dev.stele.spring.config").addAppender(log);
+    try {
+      Map.of(
+              "a: 1\nb: *SECRET", "line 2: unknown alias or tag",
+              "a: !SECRET", "line 1: unknown alias or tag",
+              "a: {SECRET: 1, SECRET: 2}", "duplicate key",
+              "a: !!int SECRET", "is malformed: NumberFormatException",
+              "pool.size: SECRET", "pool.size to int: NumberFormatException",
+              "pool.size: -1", "pool: violates negative",
+              "limit: SECRET", "changed: [limit]",
+              "settings: {label: SECRET, range.min: 99}", "Settings.afterPropertiesSet")
+          .forEach(
+              (text, reason) -> {
+                refuse(text, reason);
+                assertThat(health(app)).doesNotContain("SECRET");
+              });
+    } finally {
+      logger("dev.stele.spring.config").detachAppender(log);
+    }
+    assertThat(log.list)
+        .isNotEmpty()
+        .allMatch(it -> it.getThrowableProxy() == null)
+        .noneMatch(it -> it.getFormattedMessage().contains("SECRET"));
+  }
+}
