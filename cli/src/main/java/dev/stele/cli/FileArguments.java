@@ -2,10 +2,12 @@
 package dev.stele.cli;
 
 import dev.stele.cli.output.Results;
+import dev.stele.client.error.Reason;
 import dev.stele.server.common.ScratchFile;
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.WholeFile.Content;
+import dev.stele.tls.internal.FileNames;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -54,6 +56,15 @@ public final class FileArguments {
     return isStandardInput(given) ? Path.of("/dev/stdin") : terminal.resolve(given);
   }
 
+  /** Returns {@code path}, unless the platform can have no such file. */
+  public static Path legal(Path path) {
+    Optional<String> problem = FileNames.problem(path);
+    if (problem.isPresent()) {
+      throw new CliException(Reason.INVALID_FIELD, path + ": " + problem.get(), null);
+    }
+    return path;
+  }
+
   /** Whether this input can be read only once. */
   public static boolean isPiped(Terminal terminal, Path given) {
     try {
@@ -75,6 +86,9 @@ public final class FileArguments {
     try {
       if (isStandardInput(given)) {
         return copy(terminal.in(), field, maxBytes);
+      }
+      if (Platform.IS_WINDOWS && FileNames.isNullDevice(given)) {
+        return copy(InputStream.nullInputStream(), field, maxBytes);
       }
       if (Files.readAttributes(path, BasicFileAttributes.class).isDirectory()) {
         throw CliException.badInput(field, path + " is a directory, not a file");
@@ -191,8 +205,9 @@ public final class FileArguments {
   public static void checkBinaryOutput(Terminal terminal, String field, Path given) {
     checkOutput(terminal, field, given);
     if (isStandardOutput(given)
-        && terminal.interactive()
-        && target(DESCRIPTORS.resolve("1")).matches("/dev/(pts/|tty).*")) {
+        && (terminal.showsOutput()
+            || (terminal.interactive()
+                && target(DESCRIPTORS.resolve("1")).matches("/dev/(pts/|tty).*")))) {
       throw CliException.badInput(
           field, "standard output is a terminal; redirect it, or specify a file");
     }

@@ -10,6 +10,9 @@ public final class Main {
 
   /** Runs one command and ends the process with its exit code. */
   public static void main(String[] args) {
+    if (Platform.IS_WINDOWS && Platform.hasConsole()) {
+      System.getProperties().putIfAbsent("stele.output-is-terminal", "true");
+    }
     Terminal terminal = Terminal.system();
     Callable<Integer> plain = plain(terminal, args);
     if (plain != null) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import java.io.Console;
 import java.io.File;
 import java.util.List;
 
@@ -16,5 +17,19 @@ public final class Platform {
     return IS_WINDOWS
         ? List.of("cmd.exe", "/d", "/s", "/c", '"' + line + '"')
         : List.of("sh", "-c", line);
+  }
+
+  /** Whether standard input and output are both a terminal. A batch file cannot find that out. */
+  @SuppressWarnings("SystemConsoleNull")
+  static boolean hasConsole() {
+    Console console = System.console();
+    try {
+      // Java 22 to 24 have a console even without a terminal.
+      return console != null
+          && (Runtime.version().feature() < 22
+              || (Boolean) Console.class.getMethod("isTerminal").invoke(console));
+    } catch (ReflectiveOperationException unknown) {
+      return false;
+    }
   }
 }

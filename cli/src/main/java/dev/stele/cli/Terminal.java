@@ -81,7 +81,8 @@ public record Terminal(
 
   /** Resolves the path against the command's working directory. */
   public Path resolve(Path path) {
-    return directory.resolve(path).normalize();
+    Path resolved = directory.resolve(path).normalize();
+    return Platform.IS_WINDOWS ? FileArguments.legal(resolved) : resolved;
   }
 
   /** Whether this names an executable file, by its path or on the PATH. */
@@ -99,7 +100,7 @@ public record Terminal(
     try {
       Path file = resolve(Path.of(folder, name));
       return Files.isRegularFile(file) && Files.isExecutable(file);
-    } catch (InvalidPathException notAFileName) {
+    } catch (InvalidPathException | CliException notAFileName) {
       return false;
     }
   }

@@ -2,6 +2,7 @@
 package dev.stele.snapshot;
 
 import dev.stele.snapshot.internal.NativeLoader;
+import dev.stele.tls.internal.FileNames;
 import dev.stele.tls.internal.PlatformFiles;
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
@@ -75,6 +76,10 @@ public final class WholeFile {
 
   /** Whether {@code path} is a pipe, a device, or an open descriptor such as /dev/stdout. */
   public static boolean isStream(Path path) throws IOException {
+    Optional<String> problem = FileNames.problem(path);
+    if (problem.isPresent()) {
+      throw new FileSystemException(path.toString(), null, problem.get());
+    }
     try {
       // This also lets the kernel reject a symlink that another user planted in a directory like
       // /tmp.

@@ -76,8 +76,9 @@ final class PublishedPomsTest {
         .isEqualTo(depths.get("embedded"));
     assertThat(depths.get("testing"))
         .isEqualTo(Map.of("junit-jupiter-api", 4, "slf4j-api", 7, "micrometer-observation", 7));
+    // Boot does not start with the SLF4J 1.7 of another library.
     assertThat(depths.get("spring-boot-starter"))
-        .isEqualTo(Map.of("spring-boot-starter", 4, "slf4j-api", 7, "micrometer-observation", 7));
+        .isEqualTo(Map.of("spring-boot-starter", 4, "slf4j-api", 2, "micrometer-observation", 7));
   }
 
   private void addModules(String folder, Map<String, Document> poms) throws Exception {

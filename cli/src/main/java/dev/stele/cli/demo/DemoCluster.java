@@ -8,11 +8,11 @@ import dev.stele.cli.dev.DevNode;
 import dev.stele.cli.dev.DevPlan;
 import dev.stele.cli.dev.NodeProcess;
 import dev.stele.server.testing.FreePorts;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,7 +40,7 @@ final class DemoCluster implements AutoCloseable {
    */
   DemoCluster(Terminal terminal, boolean secure) throws IOException {
     launcher = DevCluster.launcher(terminal);
-    folder = Files.createTempDirectory("stele-demo");
+    folder = TemporaryFiles.createDirectory("stele-demo");
     cleanup = Platform.IS_WINDOWS ? new WindowsSupervisor(folder) : new CleanupShell(folder);
     DevPlan plan = DevPlan.create(folder.resolve("nodes"), NODES, FreePorts.findRow(PORTS));
     cluster =

@@ -86,7 +86,7 @@ public final class NodeProcess {
 
   static boolean isNode(ProcessHandle.Info info, Path config, Instant started) {
     Optional<String> commandLine = info.commandLine();
-    if (commandLine.isPresent()) {
+    if (commandLine.isPresent() && !Platform.IS_WINDOWS) {
       return commandLine.get().contains(config.toString());
     }
     return info.startInstant()
@@ -103,7 +103,7 @@ public final class NodeProcess {
     }
     command.addAll(
         ChildProcess.stele(launch.launcher(), launch.variables().get("STELE_SERVER_HEAP")));
-    command.addAll(List.of("server", "--config", node.config().toString()));
+    command.addAll(List.of("server", "--config", configArgument(node, Platform.IS_WINDOWS)));
     launch.settings().forEach(setting -> command.addAll(List.of("--set", setting)));
     if (launch.bound()) {
       command.add("--until-stdin-ends");
@@ -120,6 +120,14 @@ public final class NodeProcess {
     long startedMillis = handle.info().startInstant().orElse(Instant.now()).toEpochMilli();
     Files.writeString(node.pidFile(), handle.pid() + " " + startedMillis + "\n");
     return new NodeProcess(node, handle);
+  }
+
+  /**
+   * On Windows, Java alters arguments outside the system's code page, but not the working
+   * directory. Elsewhere, the whole path identifies the process.
+   */
+  static String configArgument(DevNode node, boolean isWindows) {
+    return String.valueOf(isWindows ? node.config().getFileName() : node.config());
   }
 
   /** Asks the process to exit. Windows has no such request, and kills it. */

@@ -2,11 +2,13 @@
 package dev.stele.cli.server;
 
 import dev.stele.cli.FileArguments;
+import dev.stele.cli.Platform;
 import dev.stele.cli.Terminal;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.tls.internal.FileNames;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,7 +72,10 @@ public final class ConfigOptions {
     if (file == null) {
       return sources;
     }
-    Path resolved = FileArguments.readable(terminal, "--config", file, FileArguments.SMALL_BYTES);
+    Path resolved =
+        Platform.IS_WINDOWS && FileNames.isNullDevice(file)
+            ? file
+            : FileArguments.readable(terminal, "--config", file, FileArguments.SMALL_BYTES);
     return sources
         .withFile(resolved)
         .withEnvironment(ServiceVariables.PACKAGED.addTo(terminal.environment(), resolved));

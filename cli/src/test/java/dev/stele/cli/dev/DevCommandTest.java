@@ -245,4 +245,11 @@ final class DevCommandTest {
     assertThat(launcher.toFile().setExecutable(true)).isTrue();
     cli.environment.put("STELE_LAUNCHER", launcher.toString());
   }
+
+  @Test
+  void onWindowsTheNodesDirectoryIsNoArgument() {
+    DevNode node = new DevNode("n0", port, folder);
+    assertThat(NodeProcess.configArgument(node, true)).isEqualTo("server.yaml");
+    assertThat(NodeProcess.configArgument(node, false)).isEqualTo(node.config().toString());
+  }
 }

@@ -39,8 +39,7 @@ final class NativeDirectories {
   private NativeDirectories() {}
 
   static synchronized void offer(Path path) {
-    // Windows cannot delete a loaded library, so the program could not delete its own directory.
-    if (PlatformFiles.isWindows(path) || !path.getFileSystem().equals(FileSystems.getDefault())) {
+    if (!path.getFileSystem().equals(FileSystems.getDefault())) {
       return;
     }
     OFFERED.remove(path);
@@ -69,7 +68,11 @@ final class NativeDirectories {
     if (new File(home).isAbsolute()) {
       add(directories, home, ".cache/stele");
     }
+    // Last, also because Windows cannot delete such a directory while the library is loaded.
     for (Path path : offered()) {
+      if (FileNames.problem(path).isPresent()) {
+        continue;
+      }
       Path existing = FileNames.existingPart(path);
       Path directory = Files.isDirectory(existing) ? existing : existing.getParent();
       if (directory != null && isTrusted(directory)) {
@@ -89,9 +92,15 @@ final class NativeDirectories {
     }
   }
 
-  /** Root must not run a library from a directory that another user owns. */
+  /**
+   * Root must not run a library from a directory that another user owns. On Windows, all users can
+   * write to most directories outside a home directory.
+   */
   private static boolean isTrusted(Path directory) {
     try {
+      if (PlatformFiles.isWindows(directory)) {
+        return PrivateFiles.hasPrivateAcl(directory);
+      }
       return !System.getProperty("user.name").equals("root")
           || Files.getOwner(directory).getName().equals("root");
     } catch (IOException unknown) {

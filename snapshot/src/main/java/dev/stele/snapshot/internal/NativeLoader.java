@@ -4,6 +4,7 @@ package dev.stele.snapshot.internal;
 import com.github.luben.zstd.util.Native;
 import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -85,6 +86,7 @@ public final class NativeLoader {
       throws IOException {
     List<String> failures = new ArrayList<>();
     String unfit = null;
+    Path unnamed = null;
     for (Path parent : NativeDirectories.all(preferred)) {
       try {
         Path directory = NativeDirectories.createIn(parent);
@@ -96,6 +98,9 @@ public final class NativeLoader {
         }
       } catch (IOException | RuntimeException | LinkageError e) {
         failures.add(parent + " (" + e.toString().lines().findFirst().orElse("") + ")");
+        if (unnamed == null && e instanceof UnsatisfiedLinkError && !isEncodable(parent)) {
+          unnamed = parent;
+        }
         if (unfit == null && e instanceof UnsatisfiedLinkError && !isCause(parent, e)) {
           unfit = String.valueOf(e.getMessage()).replaceAll("\\s*\\R\\s*", "; ");
         }
@@ -111,14 +116,29 @@ public final class NativeLoader {
                   unfit,
                   remedy(unfit)));
     }
-    throw new IOException(
-        ("cannot load the native library of %s from %s. Set %s or TMPDIR (in Java: -D%s) to a"
-                + " writable directory that is not mounted noexec, and has an ASCII path on Windows")
-            .formatted(
-                name,
-                String.join(" or ", failures),
-                NativeDirectories.VARIABLE,
-                NativeDirectories.PROPERTY));
+    throw new IOException(noDirectory(name, failures, unnamed));
+  }
+
+  static String noDirectory(String name, List<String> failures, @Nullable Path unnamed) {
+    String tried = String.join(" or ", failures);
+    if (unnamed != null) {
+      return ("cannot load the native library of %s: Java cannot load one from %s, which has"
+              + " characters outside the system's code page. Set %s (in Java: -D%s) to a directory"
+              + " with an ASCII path that only you can write to. Tried %s")
+          .formatted(name, unnamed, NativeDirectories.VARIABLE, NativeDirectories.PROPERTY, tried);
+    }
+    return ("cannot load the native library of %s from %s. Set %s or TMPDIR (in Java: -D%s) to a"
+            + " writable directory that is not mounted noexec")
+        .formatted(name, tried, NativeDirectories.VARIABLE, NativeDirectories.PROPERTY);
+  }
+
+  /** On Windows, the JVM loads libraries by a path in the system's code page. */
+  private static boolean isEncodable(Path directory) {
+    String encoding = System.getProperty("sun.jnu.encoding", "UTF-8");
+    return !PlatformFiles.isWindows(directory)
+        || Charset.forName(Charset.isSupported(encoding) ? encoding : "US-ASCII")
+            .newEncoder()
+            .canEncode(directory.toString());
   }
 
   /** Whether another directory could help. The system's message may be localized. */
@@ -126,9 +146,8 @@ public final class NativeLoader {
     if (REFUSED.matcher(String.valueOf(failure.getMessage())).find()) {
       return true;
     }
-    // On Windows, the JVM loads libraries by a path in the system's code page.
     return PlatformFiles.isWindows(directory)
-        ? directory.toString().chars().anyMatch(it -> it > 127)
+        ? !isEncodable(directory)
         : !NativeDirectories.allowsExecution(directory);
   }
 

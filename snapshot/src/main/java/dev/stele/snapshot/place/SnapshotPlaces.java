@@ -4,10 +4,12 @@ package dev.stele.snapshot.place;
 import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.place.s3.S3Location;
 import dev.stele.snapshot.place.s3.S3Place;
+import dev.stele.tls.internal.FileNames;
 import java.net.URI;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /** Opens a place from its text form. */
@@ -54,7 +56,12 @@ public final class SnapshotPlaces {
 
   private static SnapshotPlace folder(String location, Path directory) {
     try {
-      return new DirectoryPlace(directory.resolve(location).normalize());
+      Path folder = directory.resolve(location).normalize();
+      Optional<String> problem = FileNames.problem(folder);
+      if (problem.isPresent()) {
+        throw new InvalidPathException(location, problem.get());
+      }
+      return new DirectoryPlace(folder);
     } catch (InvalidPathException e) {
       throw new IllegalArgumentException(
           "'" + location + "' is not a valid path: " + e.getReason(), e);

@@ -96,4 +96,11 @@ final class NativeLoaderTest {
         .hasMessageContainingAll(
             "a library", preferred.toString(), NOEXEC, "STELE_NATIVE_DIR", "TMPDIR", "noexec");
   }
+
+  @Test
+  void pathOutsideTheCodePageIsNamedFirst() {
+    assertThat(NativeLoader.noDirectory("a library", List.of("a failure"), preferred))
+        .containsSubsequence(preferred.toString(), "code page", "STELE_NATIVE_DIR", "a failure")
+        .doesNotContain("noexec", "TMPDIR");
+  }
 }

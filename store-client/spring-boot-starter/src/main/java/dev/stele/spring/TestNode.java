@@ -165,7 +165,11 @@ final class TestNode {
     try {
       return Files.createTempDirectory("stele-test-");
     } catch (IOException e) {
-      throw new UncheckedIOException("cannot create a directory for the test's Stele node", e);
+      throw new UncheckedIOException(
+          "cannot create a directory for the test's Stele node in "
+              + System.getProperty("java.io.tmpdir")
+              + ". Set java.io.tmpdir to a writable directory",
+          e);
     }
   }
 

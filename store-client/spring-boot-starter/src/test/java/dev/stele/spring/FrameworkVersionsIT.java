@@ -83,12 +83,21 @@ final class FrameworkVersionsIT {
     test("spring", stele("spring-boot-starter", "testing"), List.of());
   }
 
+  @Test
+  void theStarterRunsBesideALibraryThatBringsAnOldSlf4j() throws Exception {
+    List<String> library = List.of("org.slf4j:jcl-over-slf4j:" + version("older-slf4j"));
+    assertThat(test("spring", stele("spring-boot-starter", "testing"), library))
+        .contains("org.slf4j:slf4j-api:jar:" + version("slf4j"));
+  }
+
   private void keepTheirVersions(String tests, List<String> stele, List<String> own)
       throws Exception {
     List<String> withoutStele =
         build(tests, own, "-Dmaven.test.skip").stream()
             // Stele's annotations are no framework.
             .filter(artifact -> !artifact.startsWith("org.jspecify:"))
+            // The starter supplies the SLF4J 2 that every Boot needs.
+            .filter(artifact -> !(stele.equals(STARTER) && artifact.contains(":slf4j-api:")))
             .toList();
     assertThat(withoutStele).hasSizeGreaterThan(own.size());
     assertThat(test(tests, stele, own)).as("Stele first").containsAll(withoutStele);

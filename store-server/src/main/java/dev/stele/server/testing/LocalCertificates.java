@@ -38,7 +38,8 @@ record LocalCertificates(Path folder, String cluster) {
    * Thread-safe.
    */
   TlsFiles client(String name) {
-    String owner = "client-" + name;
+    // Where case is ignored, "Alice" must not get the files of "alice".
+    String owner = "client-" + name.replaceAll("[A-Z]", "+$0");
     synchronized (LocalCertificates.class) {
       return Files.exists(certificate(owner))
           ? files(owner)

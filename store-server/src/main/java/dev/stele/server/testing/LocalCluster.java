@@ -17,10 +17,10 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.TlsFiles;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -127,11 +127,11 @@ public final class LocalCluster implements AutoCloseable {
   private static LocalCluster create(
       int size, Map<String, String> settings, IntFunction<UnaryOperator<StateStore>> applied) {
     try {
-      Path directory = Files.createTempDirectory("stele-cluster-");
+      Path directory = TemporaryFiles.createDirectory("stele-cluster-");
       return new LocalCluster(
           directory, settings, LocalConfigs.cluster(directory, size, settings), applied);
     } catch (IOException e) {
-      throw new UncheckedIOException(e);
+      throw new UncheckedIOException("cannot start a local cluster: " + e.getMessage(), e);
     }
   }
 

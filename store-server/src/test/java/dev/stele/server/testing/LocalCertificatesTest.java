@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.testing;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import dev.stele.tls.CertificateProblem;
@@ -29,6 +30,13 @@ final class LocalCertificatesTest {
       all.add(CompletableFuture.supplyAsync(() -> read(certificates.client("a"))));
     }
     assertThatCode(() -> all.forEach(CompletableFuture::join)).doesNotThrowAnyException();
+  }
+
+  @Test
+  void clientsHaveOwnFilesWhereCaseIsIgnored() {
+    LocalCertificates certificates = new LocalCertificates(folder, "test");
+    assertThat(certificates.client("Alice").key().toString())
+        .isNotEqualToIgnoringCase(certificates.client("alice").key().toString());
   }
 
   private static TlsContext read(TlsFiles files) {

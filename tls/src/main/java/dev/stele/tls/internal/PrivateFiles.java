@@ -14,6 +14,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -70,15 +71,44 @@ public final class PrivateFiles {
   /** The group Administrators owns what an elevated process creates, so the user is added. */
   private static Set<UserPrincipal> owners(Path path) throws IOException {
     Set<UserPrincipal> owners = new LinkedHashSet<>(Set.of(Files.getOwner(path)));
-    try {
-      owners.add(
-          path.getFileSystem()
-              .getUserPrincipalLookupService()
-              .lookupPrincipalByName(System.getProperty("user.name")));
-    } catch (IOException unknownName) {
-      // As for a service, which then is the owner.
-    }
+    owners.addAll(principals(path, System.getProperty("user.name")));
     return owners;
+  }
+
+  private static Set<UserPrincipal> principals(Path path, String... names) {
+    Set<UserPrincipal> found = new LinkedHashSet<>();
+    for (String name : names) {
+      try {
+        found.add(path.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(name));
+      } catch (IOException unknownName) {
+        // Such as the name of a service, or one that Windows translates.
+      }
+    }
+    return found;
+  }
+
+  /** Whether the path has an access control list that lets no other ordinary user change it. */
+  public static boolean hasPrivateAcl(Path path) throws IOException {
+    AclFileAttributeView view = acl(path);
+    Set<UserPrincipal> trusted =
+        principals(path, System.getProperty("user.name"), "SYSTEM", "Administrators");
+    return view != null && trusted.contains(view.getOwner()) && onlyWriters(view.getAcl(), trusted);
+  }
+
+  static boolean onlyWriters(List<AclEntry> acl, Set<UserPrincipal> trusted) {
+    Set<AclEntryPermission> reading =
+        EnumSet.of(
+            AclEntryPermission.READ_DATA,
+            AclEntryPermission.READ_ATTRIBUTES,
+            AclEntryPermission.READ_NAMED_ATTRS,
+            AclEntryPermission.READ_ACL,
+            AclEntryPermission.EXECUTE,
+            AclEntryPermission.SYNCHRONIZE);
+    // Java shows generic rights, which may allow writing, as no permissions.
+    return acl.stream()
+        .filter(entry -> entry.type() == AclEntryType.ALLOW && !trusted.contains(entry.principal()))
+        .allMatch(
+            entry -> !entry.permissions().isEmpty() && reading.containsAll(entry.permissions()));
   }
 
   /** On Windows, gives the access control list of a file to its replacement. */

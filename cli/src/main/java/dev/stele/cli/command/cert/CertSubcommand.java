@@ -6,10 +6,12 @@ import static dev.stele.cli.command.cert.CertCommand.AUTHORITY;
 import dev.stele.cli.CliCommand;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.PemFiles;
+import dev.stele.tls.internal.FileNames;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,13 +65,31 @@ abstract class CertSubcommand extends CliCommand {
   }
 
   private Path file(String name, String ending) {
-    return folder.resolve(name + ending);
+    return FileArguments.legal(folder.resolve(name + ending));
+  }
+
+  /** Where case is ignored, "CA" would replace the CA's key, and "Alice" that of "alice". */
+  private void requireOwn(String name, String ending) throws IOException {
+    Path file = file(name, ending);
+    if (!name.equals(AUTHORITY)
+        && Files.exists(file)
+        && Files.isSameFile(file, file(AUTHORITY, ending))) {
+      throw CliException.badInput("NAME", "this name is reserved for the CA's files");
+    }
+    Optional<Path> other = FileNames.otherCase(file);
+    if (other.isPresent()) {
+      throw CliException.badInput(
+          "NAME",
+          file + " would overwrite " + other.get() + ", as case is ignored; choose another name");
+    }
   }
 
   final void write(String name, X509Certificate certificate, PrivateKey key, boolean replace) {
     Path keyFile = file(name, ".key");
     Path certificateFile = file(name, ".crt");
     try {
+      requireOwn(name, ".key");
+      requireOwn(name, ".crt");
       if (!replace && Files.exists(certificateFile)) {
         throw CliException.badInput("NAME", certificateFile + " already exists");
       }

@@ -25,6 +25,7 @@ import dev.stele.snapshot.SnapshotReader;
 import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPlaces;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -126,9 +127,7 @@ final class Backup implements AutoCloseable {
     Path scratch = Path.of(System.getProperty("java.io.tmpdir"));
     boolean isSeekable = plain.equals(raw) && !FileArguments.isPiped(terminal, file);
     FileChannel channel =
-        isSeekable
-            ? FileChannel.open(terminal.resolve(file))
-            : ScratchFile.open(scratch, "stele-input-");
+        isSeekable ? FileChannel.open(terminal.resolve(file)) : scratchFile(scratch);
     opened.push(channel);
     if (!isSeekable) {
       in.transferTo(Channels.newOutputStream(channel));
@@ -195,6 +194,14 @@ final class Backup implements AutoCloseable {
   public void close() throws IOException {
     for (Closeable each : opened) {
       each.close();
+    }
+  }
+
+  private static FileChannel scratchFile(Path directory) throws IOException {
+    try {
+      return ScratchFile.open(directory, "stele-input-");
+    } catch (IOException e) {
+      throw TemporaryFiles.unusable(e);
     }
   }
 }

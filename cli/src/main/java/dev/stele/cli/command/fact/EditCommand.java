@@ -20,6 +20,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.internal.facts.Bindings;
 import dev.stele.server.api.text.KeyText;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +66,8 @@ public final class EditCommand extends StoreCommand {
     byte[] before = editable(fact);
     byte[] start = earlier == null ? before : Inputs.readBytes(terminal(), "--draft", earlier);
     Path draft =
-        Files.createTempFile("stele-edit-", FactValues.json(before).isPresent() ? ".json" : ".txt");
+        TemporaryFiles.createFile(
+            "stele-edit-", FactValues.json(before).isPresent() ? ".json" : ".txt");
     Files.write(draft, start);
     long revision;
     try {

@@ -7,6 +7,7 @@ import dev.stele.cli.Platform;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -207,7 +208,7 @@ final class WatchRunner {
     variables.put("STELE_EVENT_TYPE", change.fact().isPresent() ? "PUT" : "DELETE");
     variables.put("STELE_EVENT_REVISION", Long.toString(change.revision()));
     // A pipe would block this thread if the program did not read it.
-    Path input = Files.createTempFile("stele-value-", "");
+    Path input = TemporaryFiles.createFile("stele-value-", "");
     CompletableFuture<?> released = CompletableFuture.completedFuture(null);
     try {
       Process process = builder.redirectInput(Files.write(input, value).toFile()).start();

@@ -5,6 +5,7 @@ import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Platform;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -73,7 +74,7 @@ final class Watchdog implements AutoCloseable {
       List<String> command, Map<String, String> environment, Duration termBefore, Duration grace)
       throws IOException, InterruptedException {
     check();
-    Path directory = Files.createTempDirectory("stele-hold-");
+    Path directory = TemporaryFiles.createDirectory("stele-hold-");
     Path fifo = directory.resolve(FIFO);
     RandomAccessFile pipe = null;
     try {

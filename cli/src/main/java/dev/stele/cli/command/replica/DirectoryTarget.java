@@ -16,7 +16,9 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -24,6 +26,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -44,6 +47,9 @@ public final class DirectoryTarget implements ReplicaOutput {
 
   /** The file being written. No key segment maps to a name that starts with a dot. */
   private static final String PART = ".part";
+
+  /** The directory of a running check, if there is no temporary directory. */
+  static final String CHECK = ".stele-check";
 
   private final Path folder;
   private final StatusFile status;
@@ -141,7 +147,7 @@ public final class DirectoryTarget implements ReplicaOutput {
       attempt(
           () -> {
             if (!isFree) {
-              throw new IOException(
+              throw new CaseCollision(
                   "%s ignores case, so %s would overwrite the file of another key"
                       .formatted(folder, fact.key().text()));
             }
@@ -256,14 +262,21 @@ public final class DirectoryTarget implements ReplicaOutput {
   /** Deletes the files of facts that were deleted while no replica maintained the directory. */
   private void deleteExcept(Set<String> wanted) throws IOException {
     // Listed first: a directory that is being listed may not be deletable on Windows.
-    List<Path> stale;
-    try (Stream<Path> found =
-        Files.find(folder, Integer.MAX_VALUE, (file, kind) -> !kind.isDirectory())) {
-      stale =
-          found
-              .filter(file -> !wanted.contains(name(file)) && !folder.equals(file.getParent()))
-              .toList();
+    List<Path> stale = new ArrayList<>();
+    try (DirectoryStream<Path> kinds =
+        Files.newDirectoryStream(
+            folder,
+            entry ->
+                !entry.endsWith(CHECK) && Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))) {
+      for (Path kind : kinds) {
+        try (Stream<Path> found =
+            Files.find(kind, Integer.MAX_VALUE, (file, is) -> !is.isDirectory())) {
+          found.filter(file -> !wanted.contains(name(file))).forEach(stale::add);
+        }
+      }
     } catch (UncheckedIOException e) {
+      throw e.getCause();
+    } catch (DirectoryIteratorException e) {
       throw e.getCause();
     }
     for (Path file : stale) {
@@ -351,6 +364,15 @@ public final class DirectoryTarget implements ReplicaOutput {
       } catch (NoSuchAlgorithmException e) {
         throw new IllegalStateException(e);
       }
+    }
+  }
+
+  /** Two keys differ only in case, which the directory ignores. */
+  static final class CaseCollision extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    CaseCollision(String message) {
+      super(message);
     }
   }
 }

@@ -31,6 +31,7 @@ import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPlaces;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -166,6 +167,9 @@ public final class ReplicaRunCommand extends StoreCommand {
   private long repairNanos = System.nanoTime();
   private @Nullable OutputLock lock;
 
+  /** Where a check works without a temporary directory. The output's lock covers it. */
+  private @Nullable Path checkFolder;
+
   @Override
   protected int run(StoreClient client) throws Exception {
     ReplicaBuilder draft = draft(client);
@@ -174,6 +178,10 @@ public final class ReplicaRunCommand extends StoreCommand {
         OutputLock held = lock) {
       if (held != null) {
         held.hold();
+      }
+      if (check != null) {
+        // The replica would report this failure only as a lack of data.
+        Files.delete(TemporaryFiles.createDirectory(CandidateCheck.PREFIX, checkFolder));
       }
       if (place != null) {
         draft.place(place);
@@ -213,6 +221,7 @@ public final class ReplicaRunCommand extends StoreCommand {
       Path directory = terminal().resolve(where.directory);
       DirectoryTarget target = DirectoryTarget.open(directory);
       lock = OutputLock.ofDirectory(directory.toRealPath());
+      checkFolder = directory.resolve(DirectoryTarget.CHECK);
       return target;
     }
     Path given = Objects.requireNonNull(where.file);
@@ -222,6 +231,7 @@ public final class ReplicaRunCommand extends StoreCommand {
       return new StreamTarget(terminal(), given);
     }
     lock = OutputLock.ofFile(file);
+    checkFolder = file.resolveSibling(".stele-check-" + file.getFileName());
     return new FileTarget(file);
   }
 
@@ -244,7 +254,7 @@ public final class ReplicaRunCommand extends StoreCommand {
   }
 
   private Verdict evaluate(CandidateCheck application, ReplicaView view) {
-    Verdict verdict = application.evaluate(view);
+    Verdict verdict = application.evaluate(view, checkFolder);
     verdict
         .refusal()
         .ifPresent(
@@ -357,7 +367,10 @@ public final class ReplicaRunCommand extends StoreCommand {
   private void complain(IOException failure) {
     String problem = FileProblem.of(failure);
     if (once) {
-      throw CliException.fileUnavailable("cannot write the output: " + problem);
+      CliException error = CliException.fileUnavailable("cannot write the output: " + problem);
+      throw failure instanceof DirectoryTarget.CaseCollision
+          ? error.withAdvice("Rename one of the keys, or use --to-file.")
+          : error;
     }
     note("cannot write the output, retrying: " + problem);
   }
@@ -398,14 +411,15 @@ public final class ReplicaRunCommand extends StoreCommand {
    */
   record CandidateCheck(String command, Duration atMost) {
     static final Duration AT_MOST = Duration.ofMinutes(1);
+    static final String PREFIX = "stele-check-";
 
     /** How many trailing bytes of the command's output are searched for the reason. */
     private static final int TAIL_BYTES = 4_096;
 
     /** Runs it. Blocks. */
-    Verdict evaluate(ReplicaView candidate) {
+    Verdict evaluate(ReplicaView candidate, @Nullable Path insteadOfTemporary) {
       try {
-        Path folder = Files.createTempDirectory("stele-check-");
+        Path folder = TemporaryFiles.createDirectory(PREFIX, insteadOfTemporary);
         Path facts = folder.resolve("facts.json");
         Path said = folder.resolve("said");
         try {

@@ -22,6 +22,7 @@ import dev.stele.client.snapshot.Saved;
 import dev.stele.client.snapshot.SnapshotSaver;
 import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.Recipients;
+import dev.stele.snapshot.place.DirectoryPlace;
 import dev.stele.snapshot.place.PublisherEvent;
 import dev.stele.snapshot.place.PublisherEvent.Published;
 import dev.stele.snapshot.place.PublisherLock;
@@ -31,6 +32,7 @@ import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPublisher;
 import dev.stele.snapshot.place.SnapshotSource;
 import dev.stele.tls.internal.PrivateFiles;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -181,7 +183,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
 
   private int publish(StoreClient client) throws Exception {
     try (SnapshotPlace opened = place.open(terminal());
-        WorkFile file = WorkFile.create()) {
+        WorkFile file = WorkFile.create(opened)) {
       String name = lease == null ? "snapshots/publisher-" + idOf(opened) : lease;
       try (PublisherLease lock = new PublisherLease(client, name)) {
         StoreSource source = new StoreSource(client, kinds, recipients.parse(), terminal());
@@ -400,12 +402,14 @@ public final class SnapshotPublishCommand extends StoreCommand {
   }
 
   /**
-   * Holds a snapshot until it is published, in a directory that only this user can read. The next
-   * publisher deletes what a killed publisher of the same user left behind.
+   * Holds a snapshot until it is published, in a directory that only this user can read: in the
+   * temporary directory, or else in the place. The next publisher deletes what a killed publisher
+   * of the same user left behind.
    */
   static final class WorkFile implements AutoCloseable {
     private static final String NAME = "taken.snapshot";
     private static final String PREFIX = "stele-publish-";
+    private static final String IN_PLACE = "." + PREFIX;
     private static final Pattern FOLDER = Pattern.compile(PREFIX + "(\\d{1,18})-\\d+");
 
     private final Path folder;
@@ -414,8 +418,16 @@ public final class SnapshotPublishCommand extends StoreCommand {
       this.folder = folder;
     }
 
-    static WorkFile create() throws IOException {
-      Path folder = Files.createTempDirectory(PREFIX + ProcessHandle.current().pid() + "-");
+    static WorkFile create(SnapshotPlace place) throws IOException {
+      Path folder;
+      try {
+        folder = TemporaryFiles.createDirectory(PREFIX + ProcessHandle.current().pid() + "-");
+      } catch (IOException e) {
+        if (place instanceof DirectoryPlace) {
+          return new WorkFile(Path.of(place.toString(), IN_PLACE + UUID.randomUUID()));
+        }
+        throw e;
+      }
       try (DirectoryStream<Path> others =
           Files.newDirectoryStream(folder.getParent(), PREFIX + "*")) {
         for (Path other : others) {
@@ -427,10 +439,27 @@ public final class SnapshotPublishCommand extends StoreCommand {
       return new WorkFile(folder);
     }
 
-    /** Creates the directory again if a cleaner of /tmp has removed it between two snapshots. */
+    /** Creates the directory if it is missing: a cleaner of /tmp may remove it at any time. */
     static void repair(Path folder) throws IOException {
+      if (folder.getFileName().toString().startsWith(IN_PLACE)) {
+        preparePlace(folder.getParent());
+      }
       if (Files.notExists(folder, LinkOption.NOFOLLOW_LINKS)) {
         PrivateFiles.createDirectory(folder);
+      }
+    }
+
+    /** A pid means nothing on a shared volume, but only the holder of the lease gets here. */
+    private static void preparePlace(Path place) throws IOException {
+      if (!Files.isDirectory(place)) {
+        Files.createDirectory(place);
+      }
+      try (DirectoryStream<Path> left = Files.newDirectoryStream(place, IN_PLACE + "*")) {
+        for (Path other : left) {
+          if (Files.isDirectory(other, LinkOption.NOFOLLOW_LINKS) && Files.isWritable(other)) {
+            delete(other);
+          }
+        }
       }
     }
 

@@ -14,6 +14,7 @@ import dev.stele.server.common.DurableFiles;
 import dev.stele.server.core.model.RevisionScale;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.tls.internal.TemporaryFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -115,7 +116,8 @@ public final class SnapshotRecoverCommand extends OutputCommand {
     if (target.toAbsolutePath().normalize().startsWith(source.toAbsolutePath().normalize())) {
       throw CliException.badInput("--data", "must be outside DIR, which is kept");
     }
-    Path scratch = Files.createTempDirectory("stele-recover-");
+    Path beside = target.resolveSibling(".stele-recover-" + target.getFileName());
+    Path scratch = TemporaryFiles.createDirectory("stele-recover-", beside);
     try {
       Path snapshot = scratch.resolve("recovered.snapshot");
       Recovered recovered = DataRecovery.run(source, snapshot, options);

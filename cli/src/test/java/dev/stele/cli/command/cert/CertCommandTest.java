@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
+import java.util.Locale;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.OS;
@@ -98,5 +99,25 @@ final class CertCommandTest {
         Optional.of(file(name + ".crt")),
         Optional.of(file(name + ".key")),
         Optional.empty());
+  }
+
+  @Test
+  void nameInAnotherCaseReplacesNoKey() throws Exception {
+    cert("ca", "--cluster", "prod");
+    cert("client", "alice");
+    for (String name : new String[] {"CA", "Alice"}) {
+      String owner = name.toLowerCase(Locale.ROOT);
+      String key = Files.readString(file(owner + ".key"));
+      for (String ending : new String[] {".key", ".crt"}) {
+        // Imitates a directory that ignores case, unless this is one.
+        if (!Files.exists(file(name + ending))) {
+          Files.createSymbolicLink(file(name + ending), file(owner + ending));
+        }
+      }
+      Result refused = cert("client", name, "--replace");
+      assertThat(refused.code()).isEqualTo(2);
+      assertThat(refused.err()).containsAnyOf("reserved for the CA", "case is ignored");
+      assertThat(file(owner + ".key")).hasContent(key);
+    }
   }
 }

@@ -23,6 +23,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+import org.junit.jupiter.api.parallel.Resources;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -187,5 +189,30 @@ final class PublishCommandsTest {
     Result result = cli.run("snapshot", "list", "nowhere");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err()).contains("nowhere");
+  }
+
+  @Test
+  @ResourceLock(Resources.GLOBAL)
+  void publishesWithoutATemporaryDirectory() throws Exception {
+    Path left = Files.createDirectories(directory.resolve("backups/.stele-publish-killed"));
+    Files.writeString(left.resolve("taken.snapshot"), "old");
+    String before = System.setProperty("java.io.tmpdir", directory.resolve("none").toString());
+    try {
+      assertThat(publish().out()).contains("published revision 7");
+    } finally {
+      System.setProperty("java.io.tmpdir", before);
+    }
+    assertThat(directory.resolve("backups")).isDirectoryNotContaining(Files::isDirectory);
+  }
+
+  @Test
+  @ResourceLock(Resources.GLOBAL)
+  void snapshotIsNotWrittenToATerminal() {
+    System.setProperty("stele.output-is-terminal", "true");
+    try {
+      assertThat(cli.run("snapshot", "save", "-").err()).contains("standard output is a terminal");
+    } finally {
+      System.clearProperty("stele.output-is-terminal");
+    }
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
+import dev.stele.tls.internal.FileNames;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.file.FileSystemException;
@@ -35,8 +36,6 @@ final class ConfigFile {
   static final int MAX_BYTES = 1 << 20;
 
   /** Stands for no file, where variables or flags set everything. */
-  private static final Path NOTHING = Path.of("/dev/null");
-
   private static final Set<String> NODE_FIELDS = Set.of("id", "api", "raft");
 
   private final String name;
@@ -52,8 +51,7 @@ final class ConfigFile {
 
   /** Adds what the file sets to {@code assigned}, and what is wrong with it to {@code problems}. */
   static void read(Path file, Map<String, Assigned> assigned, List<ConfigProblem> problems) {
-    if (file.equals(NOTHING)) {
-      // Also on Windows, which has no such file.
+    if (FileNames.isNullDevice(file)) {
       return;
     }
     ConfigFile reader = new ConfigFile(file.toString(), assigned, problems);
