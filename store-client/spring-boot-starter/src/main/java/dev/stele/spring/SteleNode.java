@@ -8,6 +8,7 @@ import dev.stele.server.boot.StartException;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.lifecycle.Founding;
+import dev.stele.server.lifecycle.NonMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -112,8 +113,17 @@ public final class SteleNode implements AutoCloseable {
     return current;
   }
 
-  /** Whether this instance runs no node, because it is not listed or was removed. */
+  /**
+   * Whether this instance is no member, because it is not listed or was removed. A removed one that
+   * has returned without its data stops being only a client when it is added again.
+   */
   public boolean isClientOnly() {
+    return runsNoNode()
+        || (!config.cluster().join()
+            && server().whyNotReady().orElse("").contains(NonMember.OBSTACLE));
+  }
+
+  private boolean runsNoNode() {
     StoreServer current = server;
     return current == null || current.wasRemoved();
   }
@@ -157,14 +167,14 @@ public final class SteleNode implements AutoCloseable {
     long pauseMillis = FIRST_PAUSE_MILLIS;
     while (true) {
       try {
-        if (isClientOnly()) {
+        if (runsNoNode()) {
           warnIfRemoved();
           closed.await();
           return;
         }
         long sinceNanos = System.nanoTime();
         server().awaitStopped();
-        if (isClientOnly()) {
+        if (runsNoNode()) {
           continue;
         }
         if (System.nanoTime() - sinceNanos > STABLE.toNanos()) {

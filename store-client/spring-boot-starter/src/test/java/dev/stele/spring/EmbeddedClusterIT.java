@@ -133,6 +133,26 @@ final class EmbeddedClusterIT {
     assertIsOnlyAClient(2);
     assertThatThrownBy(node(2)::server).hasMessageContaining("n2 is only a client");
 
+    instances.get(2).close();
+    Files.move(data.resolve("n2"), data.resolve("lost"));
+    start(2, TestPropertyValues.empty());
+    await().atMost(TIMEOUT).until(node(2)::isClientOnly);
+    assertIsOnlyAClient(2);
+
+    var add = new Membership.Add(node(2).config().address(), false);
+    await()
+        .atMost(TIMEOUT)
+        .until(
+            () -> {
+              for (int instance : List.of(0, 1)) {
+                long deadline = System.nanoTime() + TIMEOUT.toNanos();
+                node(instance).server().membership().change(add, deadline).get(2, TimeUnit.MINUTES);
+              }
+              return node(2).server().whyNotReady().isEmpty();
+            });
+    assertThat(node(2).isClientOnly()).isFalse();
+
+    instances.get(2).close();
     instances.get(0).close();
     await().atMost(TIMEOUT).until(() -> health(3).getStatus().equals(Status.DOWN));
   }

@@ -8,6 +8,7 @@ import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Lifecycle;
+import dev.stele.server.lifecycle.NonMember;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
@@ -77,7 +78,9 @@ public final class PlaceClaim {
     Optional<BelongingResponse> leader =
         answers.stream().filter(BelongingResponse::hasObjection).findAny();
     if (leader.isPresent()) {
-      report(leader.get(), leader.get().getObjection());
+      List<String> members = leader.get().getNodesList();
+      boolean isAbsent = !members.isEmpty() && !members.contains(settings.selfId());
+      report(leader.get(), isAbsent ? NonMember.OBSTACLE : leader.get().getObjection());
     } else if (answers.stream().flatMap(PlaceClaim::addresses).noneMatch(settings.self()::equals)) {
       newest.filter(BelongingResponse::getHasLeader).ifPresent(this::reportUnanswered);
     }

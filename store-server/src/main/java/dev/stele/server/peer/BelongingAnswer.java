@@ -73,7 +73,10 @@ final class BelongingAnswer {
   }
 
   private void claimed(NodeAddress node) {
-    if (!response.getDeniesCaller()) {
+    boolean isAbsent = response.getNodesCount() > 0 && !response.getNodesList().contains(node.id());
+    if (isAbsent && context.leadership().standing().ready()) {
+      response.setObjection(node.id() + " is not in the cluster");
+    } else if (!response.getDeniesCaller()) {
       membership.moves().flatMap(moves -> moves.claimed(node)).ifPresent(response::setObjection);
     } else if (context.leadership().standing().ready()) {
       response.setObjection("the cluster denies its certificate. See `stele auth allow`");
@@ -84,7 +87,7 @@ final class BelongingAnswer {
     response
         .setAddress(encode(moves.configured()))
         .addAllAddresses(context.nodes().stream().map(BelongingAnswer::encode).toList())
-        .setLastIndex(moves.lastIndex())
+        .setLastIndex(lastIndex(moves))
         .setLogClusterId(moves.clusterId())
         .setCallerCommit(moves.committedBy(request.getRaftId()))
         .setHasLeader(
@@ -93,6 +96,15 @@ final class BelongingAnswer {
         .setAvoidsRaft(!lifecycle.state().usesRaft());
     try (StateStore.Snapshot snapshot = context.store().snapshot()) {
       response.setDeniesCaller(snapshot.permissions().isDenied(call.caller().principal()));
+    }
+  }
+
+  /** Raft closes its log before the node stops serving. No index may stand for an unknown one. */
+  private static long lastIndex(Moves moves) {
+    try {
+      return moves.lastIndex();
+    } catch (IllegalStateException closed) {
+      throw new RefusedException(Reason.NO_QUORUM, "", "has closed its log: ask again");
     }
   }
 

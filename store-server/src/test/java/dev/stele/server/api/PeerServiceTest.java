@@ -29,6 +29,8 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Membership.Repairs;
+import dev.stele.server.port.Moves;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
@@ -112,6 +114,22 @@ final class PeerServiceTest {
         peer.belonging(
             BelongingRequest.newBuilder().setGroupId(TestNode.GROUP).setRejoin(query).build());
     return node.reported.stream().anyMatch(Event.Superseded.class::isInstance);
+  }
+
+  @Test
+  void aNodeWhoseLogIsClosedRefusesToDescribeItself() {
+    node.membership.moves =
+        Optional.of(
+            Reflection.newProxy(
+                Moves.class,
+                (self, method, none) -> {
+                  if (method.getName().equals("lastIndex")) {
+                    throw new IllegalStateException("the log is CLOSED");
+                  }
+                  return new NodeAddress("n1", "127.0.0.1:1", "127.0.0.1:2");
+                }));
+    BelongingRequest request = BelongingRequest.newBuilder().setGroupId(TestNode.GROUP).build();
+    assertThat(Refused.by(() -> peer.belonging(request)).reason()).isEqualTo(Reason.NO_QUORUM);
   }
 
   @Test

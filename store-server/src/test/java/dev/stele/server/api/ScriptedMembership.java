@@ -2,6 +2,7 @@
 package dev.stele.server.api;
 
 import dev.stele.server.port.Membership;
+import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** Answers as the test says, and keeps what it was asked. */
 final class ScriptedMembership implements Membership {
+  volatile Optional<Moves> moves = Optional.empty();
   final List<Change> asked = new ArrayList<>();
   volatile Outcome outcome = new Done();
   volatile Members members =
@@ -19,6 +21,11 @@ final class ScriptedMembership implements Membership {
 
   /** Whether it never answers. */
   volatile boolean silent;
+
+  @Override
+  public Optional<Moves> moves() {
+    return moves;
+  }
 
   @Override
   public synchronized CompletableFuture<Outcome> change(Change change, long deadlineNanos) {

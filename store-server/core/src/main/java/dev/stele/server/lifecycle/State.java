@@ -193,6 +193,9 @@ public sealed interface State {
       implements State {
     @Override
     public Optional<String> obstacle() {
+      if (!added && !follows && NonMember.OBSTACLE.equals(repairObstacle)) {
+        return Optional.of(NonMember.OBSTACLE);
+      }
       // A leader calls every silent member, so a node that gets no call may never have been one.
       return Optional.of(
           added || follows || repairObstacle != null
