@@ -19,6 +19,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.core.env.ConfigurableEnvironment;
@@ -37,6 +39,15 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
   static final String NODES = "cluster.nodes";
   static final String UPSTREAMS = "relay.upstreams";
   private static final String PREFIX = "stele.embedded.";
+  private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
+
+  /** Variables that set no property, and the server's variable that each resembles. */
+  private static final Map<String, String> MISSPELLED =
+      Map.of(
+          "STELE_EMBEDDED_CLUSTER_NODES", "STELE_CLUSTER_NODES",
+          "STELE_EMBEDDED_NODE", "STELE_CLUSTER_NODES",
+          "STELE_EMBEDDED_CLUSTER_JOIN", "STELE_CLUSTER_JOIN",
+          "STELE_EMBEDDED_JOIN", "STELE_CLUSTER_JOIN");
 
   /** The keys that have a property of their own. */
   private static final Map<String, String> PROPERTIES =
@@ -89,11 +100,37 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
       id = instance.id();
       isClientOnly = instance.isClientOnly();
     }
+    warnOfIgnored(properties, Binder.get(environment), values);
+    if (isClientOnly && Boolean.parseBoolean(values.get("cluster.join"))) {
+      LOG.warn(
+          "{} has no effect: to run a node that joins, add {} to {}",
+          property("cluster.join"),
+          id,
+          property(NODES));
+    }
     values.put(ID, isClientOnly ? listed.get(0) : id);
     if (!properties.nodes().isEmpty()) {
       putOwnAddresses(values);
     }
     return new NodeSettings(values, id, UnknownProperties.variables(environment));
+  }
+
+  private static void warnOfIgnored(
+      SteleEmbeddedProperties properties, Binder binder, Map<String, String> values) {
+    if (!values.containsKey(NODES) && binder.bind(property(NODES), String.class).isBound()) {
+      LOG.warn("{} is set but empty, so this instance runs a cluster of its own", property(NODES));
+    }
+    for (String name : properties.settings().keySet()) {
+      String key = key(name);
+      if (PROPERTIES.containsKey(key)
+          && binder
+              .bind(property(key), String.class)
+              .map(it -> !it.equals(values.get(key)))
+              .orElse(false)) {
+        LOG.warn(
+            "{} has no effect, because {}settings.{} overrides it", property(key), PREFIX, key);
+      }
+    }
   }
 
   /** The keys that the properties set. {@code binder} is what they were bound with. */
@@ -167,18 +204,39 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
   StoreConfig build() {
     ConfigBuilder builder = StoreConfig.builder().ports(7400);
     values.forEach(builder::set);
+    Map<String, String> asServers = new HashMap<>(variables);
+    Map<String, String> renamed = new HashMap<>();
+    MISSPELLED.forEach(
+        (name, servers) -> {
+          if (variables.containsKey(name)
+              && asServers.putIfAbsent(servers, variables.get(name)) == null) {
+            renamed.put(servers, name);
+          }
+        });
     try {
-      return ServerVariables.buildWithout(variables, builder);
+      return ServerVariables.buildWithout(asServers, builder);
     } catch (ConfigException invalid) {
       throw new ConfigException(
-          invalid.problems().stream().map(NodeSettings::inSpringTerms).toList());
+          invalid.problems().stream().map(it -> inSpringTerms(it, renamed)).toList());
     }
   }
 
-  private static ConfigProblem inSpringTerms(ConfigProblem problem) {
+  private static ConfigProblem inSpringTerms(ConfigProblem problem, Map<String, String> renamed) {
+    String message =
+        problem
+            .message()
+            .replace("(--set) ", "")
+            .replaceAll(
+                "placeholders are not expanded: .*? STELE_\\w+",
+                "Spring found no property or variable for a placeholder");
+    for (var name : renamed.entrySet()) {
+      message =
+          message.replace(
+              name.getKey() + " describes a cluster, but configures only a server process",
+              name.getValue() + " describes a cluster, but sets no property");
+    }
     return new ConfigProblem(
-        problem.keys().stream().map(NodeSettings::property).toList(),
-        inSpringTerms(problem.message().replace("(--set) ", "")));
+        problem.keys().stream().map(NodeSettings::property).toList(), inSpringTerms(message));
   }
 
   static StartException inSpringTerms(StartException failure) {

@@ -92,6 +92,33 @@ final class EmbeddedSettingsIT {
   }
 
   @Test
+  void anUnresolvedPlaceholderRecommendsNoVariableOfAServer() {
+    file.put("stele.embedded.node-id", "${POD_NAME}");
+    assertThatThrownBy(() -> settings().build())
+        .hasMessageContaining("Spring found no property or variable")
+        .hasMessageNotContainingAny("STELE_", "not expanded");
+  }
+
+  @Test
+  void warnsOfPropertiesThatHaveNoEffect(CapturedOutput output) {
+    file.put("stele.embedded.settings.cluster.name", "file");
+    settings();
+    assertThat(output).doesNotContain("has no effect", "is set but empty");
+
+    variables.put("STELE_EMBEDDED_CLUSTER_NAME", "variable");
+    variables.put("STELE_EMBEDDED_NODES", "");
+    settings();
+    assertThat(output).contains("nodes is set but empty", "cluster-name has no effect");
+
+    variables.clear();
+    list("n0 n1 n2");
+    file.put("stele.embedded.node-id", "n3");
+    file.put("stele.embedded.settings.cluster.join", "true");
+    settings();
+    assertThat(output).contains("cluster.join has no effect");
+  }
+
+  @Test
   void reportsOnlyTheVariablesThatHaveNoEffect(CapturedOutput output) {
     String ignored = "STELE_CLUSTER_JOIN, STELE_EMBEDDED_SECERT, STELE_ENDPOINT, STELE_SERVER_HEAP";
     String used =
@@ -110,7 +137,13 @@ final class EmbeddedSettingsIT {
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
-      value = {"STELE_CLUSTER_JOIN|true", "STELE_CLUSTER_NODES|a=h:1/h:2,b=h:3/h:4"})
+      value = {
+        "STELE_CLUSTER_JOIN|true",
+        "STELE_CLUSTER_NODES|a=h:1/h:2,b=h:3/h:4",
+        "STELE_EMBEDDED_CLUSTER_NODES|a=h:1/h:2,b=h:3/h:4",
+        "STELE_EMBEDDED_NODE|a=h:1/h:2,b=h:3/h:4",
+        "STELE_EMBEDDED_CLUSTER_JOIN|true"
+      })
   void aServersClusterVariablesPreventOnlyANewSingleNode(String variable, String value) {
     variables.put(variable, value);
     assertThatThrownBy(() -> settings().build())
