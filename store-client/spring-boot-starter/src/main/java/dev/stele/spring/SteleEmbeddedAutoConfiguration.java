@@ -118,6 +118,11 @@ public class SteleEmbeddedAutoConfiguration {
       return new WithoutCredentials(() -> TestNode.dropsCredentials(environment));
     }
 
+    @Bean
+    static BeanFactoryPostProcessor steleTestOverrides(ConfigurableEnvironment environment) {
+      return beans -> TestOverrides.add(beans, environment);
+    }
+
     /** So that every client, also one of the application, closes while the node still runs. */
     @Bean
     static BeanFactoryPostProcessor steleClientsDependOnTheNode() {
@@ -130,12 +135,12 @@ public class SteleEmbeddedAutoConfiguration {
     SteleClientCustomizer steleEmbeddedCluster(
         SteleNode node, SteleProperties properties, ConfigurableEnvironment environment) {
       StoreConfig config = node.config();
-      Binder binder =
-          TestNode.isWanted(environment)
-              ? TestNode.ownProperties(environment)
-              : Binder.get(environment);
       boolean hasEndpoints =
-          binder.bind("stele.endpoints", Bindable.listOf(String.class)).isBound();
+          TestNode.isWanted(environment)
+              ? TestNode.hasOwnEndpoints(environment)
+              : Binder.get(environment)
+                  .bind("stele.endpoints", Bindable.listOf(String.class))
+                  .isBound();
       return client -> {
         if (!hasEndpoints) {
           client.endpoints(

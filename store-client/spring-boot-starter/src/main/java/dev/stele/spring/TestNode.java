@@ -7,6 +7,9 @@ import static dev.stele.spring.NodeSettings.NODES;
 import static dev.stele.spring.NodeSettings.UPSTREAMS;
 
 import dev.stele.server.boot.StartException;
+import dev.stele.server.boot.config.ConfigException;
+import dev.stele.spring.internal.TestProperties;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -17,21 +20,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.boot.context.properties.bind.PropertySourcesPlaceholdersResolver;
-import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.core.env.ConfigurableEnvironment;
-import org.springframework.core.env.PropertySource;
-import org.springframework.core.env.StandardEnvironment;
 import org.springframework.util.FileSystemUtils;
 
 /**
  * Starts the embedded node of a Spring test's context: alone, and on a temporary directory. So it
  * meets neither the application's real cluster nor the nodes of other cached contexts. What the
- * test sets itself still applies.
+ * test sets itself still applies, and so does what its files set, unless another context has that
+ * port or directory.
  */
 final class TestNode {
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
@@ -50,40 +51,41 @@ final class TestNode {
       Pattern.compile(
           "node\\.id|cluster\\.(secret.*|join|auth)|(tls|auth|relay)\\..*|http\\.tls|etcd\\.(cert|key|client-.*)");
 
+  private static final Pattern CREDENTIAL_FILES =
+      Pattern.compile("cluster\\.secret-file|(tls|etcd)\\.(.*ca|cert|key)");
+
+  private static final String KINDS = "cluster.kinds-file";
+
   private static final Pattern LOCAL_NODE =
-      Pattern.compile("[^,=]+=(127\\.0\\.0\\.1|localhost|\\[::1]):[^,]+");
+      Pattern.compile("(?i)[^,=]+=(127(\\.\\d+){3}|localhost|\\[[0:]+:0*1]):[^,]+");
 
   private TestNode() {}
 
   static boolean isWanted(ConfigurableEnvironment environment) {
     return environment.getPropertySources().contains(TEST_MARKER)
-        && environment.getProperty("stele.test.isolate-node", Boolean.class, true)
-        && !settings(ownProperties(environment)).containsKey(NODES);
+        && TestProperties.allowsIsolation(environment)
+        && !settings(TestProperties.declared(environment)).containsKey(NODES)
+        && (!settings(TestProperties.own(environment)).containsKey(NODES)
+            || isAlone(settings(Binder.get(environment))));
   }
 
-  /** The properties from the test's annotations and its {@code DynamicPropertySource} methods. */
-  static Binder ownProperties(ConfigurableEnvironment environment) {
-    List<PropertySource<?>> own =
-        environment.getPropertySources().stream()
-            .takeWhile(
-                it ->
-                    !it.getName()
-                        .equals(StandardEnvironment.SYSTEM_PROPERTIES_PROPERTY_SOURCE_NAME))
-            .filter(it -> !ConfigurationPropertySources.isAttachedConfigurationPropertySource(it))
-            .toList();
-    return new Binder(
-        ConfigurationPropertySources.from(own),
-        new PropertySourcesPlaceholdersResolver(environment));
+  /** Whether the test connects elsewhere. A file that names the node follows it to other ports. */
+  static boolean hasOwnEndpoints(ConfigurableEnvironment environment) {
+    Bindable<List<String>> list = Bindable.listOf(String.class);
+    Map<String, String> values = withId(settings(Binder.get(environment)));
+    NodeSettings.putOwnAddresses(values);
+    String port = values.getOrDefault("api.listen", ":7400").replaceFirst(".*:", ":");
+    return TestProperties.declared(environment).bind("stele.endpoints", list).isBound()
+        || TestProperties.own(environment).bind("stele.endpoints", list).orElse(List.of()).stream()
+            .anyMatch(endpoint -> !endpoint.endsWith(port));
   }
 
   /** Whether the client's certificates and token are for a cluster that this test does not use. */
   static boolean dropsCredentials(ConfigurableEnvironment environment) {
-    if (!isWanted(environment) || isLocal(settings(Binder.get(environment)))) {
-      return false;
-    }
-    Binder own = ownProperties(environment);
-    return !own.bind("stele.endpoints", Bindable.listOf(String.class)).isBound()
-        && !settings(own).containsKey("tls.mode");
+    return isWanted(environment)
+        && !isLocal(environment)
+        && !hasOwnEndpoints(environment)
+        && !settings(TestProperties.own(environment)).containsKey("tls.mode");
   }
 
   private static Map<String, String> settings(Binder binder) {
@@ -91,28 +93,80 @@ final class TestNode {
         binder.bindOrCreate("stele.embedded", SteleEmbeddedProperties.class), binder);
   }
 
-  /** Whether the application's node is alone on this machine anyway. */
-  private static boolean isLocal(Map<String, String> values) {
+  private static boolean isAlone(Map<String, String> values) {
     return (!values.containsKey(NODES) || LOCAL_NODE.matcher(values.get(NODES)).matches())
         && !Boolean.parseBoolean(values.get("cluster.join"))
         && values.getOrDefault(UPSTREAMS, "").isBlank();
   }
 
-  static SteleNode start(SteleEmbeddedProperties properties, ConfigurableEnvironment environment) {
-    Map<String, String> own = settings(ownProperties(environment));
-    Map<String, String> values = NodeSettings.given(properties, Binder.get(environment));
-    boolean isLocal = isLocal(values);
-    if (!isLocal) {
-      values.keySet().removeIf(key -> !own.containsKey(key) && DEPLOYMENT.matcher(key).matches());
+  /**
+   * Whether the application's node is alone on this machine anyway. One that lacks its files or
+   * variables here is not: its deployment supplies them, and probably a list of nodes too.
+   */
+  private static boolean isLocal(ConfigurableEnvironment environment) {
+    Binder binder = Binder.get(environment);
+    Map<String, String> values = withId(usable(environment));
+    Stream<String> files =
+        Stream.concat(
+            values.keySet().stream().filter(CREDENTIAL_FILES.asMatchPredicate()).map(values::get),
+            Stream.of("tls.ca", "tls.cert", "tls.key", "token-file")
+                .filter(name -> TestProperties.mayReplace("stele." + name, environment))
+                .map(name -> binder.bind("stele." + name, String.class).orElse("")));
+    if (!isAlone(values) || files.anyMatch(TestNode::isMissing)) {
+      return false;
     }
-    values.putIfAbsent(
-        ID, isLocal ? values.getOrDefault(NODES, "n0").replaceFirst("=.*", "").strip() : "n0");
+    values.put(DATA_DIR, "unused");
+    NodeSettings.putOwnAddresses(values);
+    try {
+      return new NodeSettings(values, "", Map.of()).build() != null;
+    } catch (ConfigException incomplete) {
+      return false;
+    }
+  }
+
+  private static boolean isMissing(String file) {
+    return !file.isBlank() && !file.startsWith("~/") && !new File(file).exists();
+  }
+
+  /** The settings, without those of the application that no test can use. */
+  private static Map<String, String> usable(ConfigurableEnvironment environment) {
+    Map<String, String> own = settings(TestProperties.own(environment));
+    Map<String, String> values = settings(Binder.get(environment));
+    values.entrySet().removeIf(it -> !own.containsKey(it.getKey()) && isUnusable(it));
+    return values;
+  }
+
+  private static boolean isUnusable(Map.Entry<String, String> setting) {
+    String key = setting.getKey();
+    boolean decidesLocality = key.equals(NODES) || DEPLOYMENT.matcher(key).matches();
+    return key.equals("trace.endpoint")
+        || (key.equals(KINDS) && isMissing(setting.getValue()))
+        || (!decidesLocality && setting.getValue().contains("${"));
+  }
+
+  private static Map<String, String> withId(Map<String, String> values) {
+    values.putIfAbsent(ID, values.getOrDefault(NODES, "n0").replaceFirst("=.*", "").strip());
+    return values;
+  }
+
+  static SteleNode start(SteleEmbeddedProperties properties, ConfigurableEnvironment environment) {
+    Map<String, String> own = settings(TestProperties.own(environment));
+    Map<String, String> values = usable(environment);
+    if (!values.containsKey(KINDS) && settings(Binder.get(environment)).containsKey(KINDS)) {
+      LOG.warn("this test's Stele node lacks the kinds of {}: there is no such file", KINDS);
+    }
+    boolean isLocal = isLocal(environment);
+    if (!isLocal) {
+      removeExcept(own, DEPLOYMENT, values);
+      removeExcept(own, ADDRESSES, values);
+    }
+    withId(values);
     values.putIfAbsent("storage.reserve", "0B");
     values.putIfAbsent("raft.min-free-space", "0B");
     for (int attempt = 1; ; attempt++) {
       // The first context of a local node gets its ports, at which a test may connect.
-      if (!isLocal || attempt > 1) {
-        values.keySet().removeIf(key -> !own.containsKey(key) && ADDRESSES.matcher(key).matches());
+      if (attempt > 1 || (!isLocal && !values.containsKey(NODES))) {
+        removeExcept(own, ADDRESSES, values);
         putFreePorts(values);
       }
       try {
@@ -121,8 +175,15 @@ final class TestNode {
         if (attempt == ATTEMPTS) {
           throw e;
         }
+        LOG.info("this test's Stele node tries other ports: {}", e.getMessage());
+        own = settings(TestProperties.declared(environment));
       }
     }
+  }
+
+  private static void removeExcept(
+      Map<String, String> own, Pattern keys, Map<String, String> values) {
+    values.keySet().removeIf(key -> !own.containsKey(key) && keys.matcher(key).matches());
   }
 
   private static SteleNode start(Map<String, String> values, boolean hasOwnData, boolean restarts) {

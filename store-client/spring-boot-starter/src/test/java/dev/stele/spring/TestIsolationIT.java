@@ -3,16 +3,21 @@ package dev.stele.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
+import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.FreePorts;
+import dev.stele.spring.config.SteleConfigAutoConfiguration;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.SocketTimeoutException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -23,13 +28,21 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextInitializer;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.test.context.ActiveProfiles;
 import org.springframework.test.context.ContextConfiguration;
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestContextManager;
@@ -70,6 +83,41 @@ final class TestIsolationIT {
       properties = "stele.embedded.nodes=n0=127.0.0.1:${port}/localhost:${raft-port}")
   static class OwnNodes extends Plain {}
 
+  /** Reads real files, from the directory that the system property names. */
+  @TestPropertySource(properties = "spring.config.location=file:${isolation.files}/")
+  static class WithFiles extends Plain {}
+
+  @ActiveProfiles("test")
+  static class WithProfile extends WithFiles {}
+
+  @TestPropertySource(properties = "another=context")
+  static class OtherWithProfile extends WithProfile {}
+
+  @ContextConfiguration(classes = Importing.class)
+  static class WithImport extends WithFiles {}
+
+  @Configuration(proxyBeanMethods = false)
+  @Import(Application.class)
+  @ImportAutoConfiguration(SteleConfigAutoConfiguration.class)
+  static class Importing {}
+
+  @ContextConfiguration(classes = OwnClient.class)
+  static class WithOwnClient extends Plain {}
+
+  @Configuration(proxyBeanMethods = false)
+  static class OwnClient {
+    private final String endpoints;
+
+    OwnClient(@Value("${stele.endpoints}") String endpoints) {
+      this.endpoints = endpoints;
+    }
+
+    @Bean
+    StoreClient client() {
+      return StoreClient.connect(endpoints);
+    }
+  }
+
   @BeforeEach
   void configure() {
     FILE.clear();
@@ -82,6 +130,115 @@ final class TestIsolationIT {
   @AfterEach
   void closeContexts() {
     cached.forEach(test -> test.markApplicationContextDirty(null));
+  }
+
+  @AfterEach
+  void forgetFiles() {
+    System.clearProperty("isolation.files");
+  }
+
+  private void write(String name, String... lines) throws Exception {
+    Path file = data.resolve(name);
+    Files.createDirectories(file.getParent());
+    Files.write(file, List.of(lines));
+    System.setProperty("isolation.files", file.getParent().toString());
+  }
+
+  private static String greet(ApplicationContext context, String greeting) throws Exception {
+    String before = context.getEnvironment().getProperty("greeting", "none");
+    ConfigDocument document = ConfigDocument.text("application/yaml", "greeting: " + greeting);
+    context
+        .getBean(StoreClient.class)
+        .facts()
+        .put(Keys.config("orders"), document)
+        .get(60, TimeUnit.SECONDS);
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .until(() -> greeting.equals(context.getEnvironment().getProperty("greeting")));
+    return before;
+  }
+
+  @Test
+  void aTestNeitherReadsNorWritesTheApplicationsCaches() throws Exception {
+    Path cache = data.resolve("cache");
+    write(
+        "main/application.properties",
+        "spring.config.import=stele:orders",
+        "stele.config.deferred=true",
+        "stele.config.cache-file=" + cache,
+        "stele.cloud.discovery.cache-dir=real",
+        "stele.embedded.data-dir=" + data.resolve("real"),
+        "stele.embedded.settings.raft.min-free-space=0B",
+        "stele.embedded.settings.storage.reserve=0B");
+    SpringApplication real = new SpringApplication(Importing.class);
+    real.setWebApplicationType(WebApplicationType.NONE);
+    real.addInitializers(new Application());
+    try (var context = real.run("--spring.config.location=file:${isolation.files}/")) {
+      greet(context, "real");
+      await()
+          .atMost(Duration.ofSeconds(60))
+          .until(() -> Files.exists(cache) && !Files.readString(cache).contains("orders=-"));
+    }
+    String cachedByApplication = Files.readString(cache);
+
+    ApplicationContext test = load(WithImport.class);
+    assertThat(greet(test, "test")).isEqualTo("none");
+    assertThat(test.getEnvironment().getProperty("stele.cloud.discovery.cache-dir")).isEmpty();
+    closeContexts();
+    assertThat(cache).hasContent(cachedByApplication);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"main/application-test.properties", "test-classes/application.properties"})
+  void theTestsFilesApplyUntilTwoContextsCollide(String file) throws Exception {
+    write(
+        file,
+        "stele.embedded.data-dir=" + data.resolve("own"),
+        "stele.embedded.nodes=n0=127.0.0.1:" + port + "/127.0.0.1:" + (port + 1),
+        "stele.endpoints=127.0.0.1:" + port);
+    ApplicationContext first = load(WithProfile.class);
+    assertThat(config(first).node().dataDir()).isEqualTo(data.resolve("own"));
+    assertThat(config(first).api().listen().port()).isEqualTo(port);
+    assertHasItsOwnStore(first);
+    assertHasItsOwnStore(load(OtherWithProfile.class));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "embedded.secret-file=prod/missing",
+        "embedded.tls.ca=prod/missing",
+        "embedded.node-id=${POD_NAME}",
+        "embedded.settings.cluster.kinds-file=prod/missing"
+      })
+  void aDeploymentsSettingsDoNotFailATest(String setting) {
+    FILE.remove("stele.embedded.nodes");
+    FILE.put("stele.embedded.settings.api.listen", "127.0.0.1:" + port);
+    FILE.put("stele.embedded.settings.raft.listen", "127.0.0.1:" + (port + 1));
+    FILE.put("stele.embedded.settings.http.listen", "127.0.0.1:" + (port + 2));
+    FILE.put("stele.embedded.settings.trace.endpoint", "http://127.0.0.1:" + (port + 2));
+    FILE.put("stele." + setting.split("=", 2)[0], setting.split("=", 2)[1]);
+    assertThat(config(load(Plain.class)).toString()).doesNotContain("http://127.0.0.1");
+  }
+
+  @Test
+  void theEndpointsPropertyNamesTheTestsNode() throws Exception {
+    FILE.put("stele.embedded.settings.cluster.join", "true");
+    ApplicationContext context = load(WithOwnClient.class);
+    assertThat(context.getBean(OwnClient.class).endpoints)
+        .isEqualTo(config(context).address().api());
+    assertHasItsOwnStore(context);
+  }
+
+  @Test
+  void aFailedImportRecommendsTheAnnotation() throws Exception {
+    write(
+        "main/application.properties",
+        "spring.config.import=stele:orders",
+        "stele.request-timeout=100ms",
+        "stele.endpoints=127.0.0.1:" + port);
+    assertThatThrownBy(() -> load(WithFiles.class)).hasStackTraceContaining("@AutoConfigureStele");
   }
 
   private ApplicationContext load(Class<?> test) {

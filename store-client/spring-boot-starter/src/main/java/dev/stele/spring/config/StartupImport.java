@@ -7,6 +7,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.spring.SteleProperties;
 import dev.stele.spring.config.ImportedDocument.Origin;
+import dev.stele.spring.internal.TestProperties;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -34,6 +35,9 @@ import org.springframework.util.StringUtils;
 final class StartupImport
     implements ApplicationListener<ApplicationEnvironmentPreparedEvent>, Ordered {
   static final String SPRING_ORDER = "stele.config.spring-order";
+  private static final String SPRING_TEST = "org.springframework.test.context.BootstrapWith";
+  private static final String TEST_ADVICE =
+      ". To give this test a cluster of its own, annotate it with @AutoConfigureStele";
 
   /** After the local configuration is loaded, and before logging is configured. */
   @Override
@@ -49,11 +53,12 @@ final class StartupImport
     if (locations.isEmpty() || !binder.bind("stele.enabled", Boolean.class).orElse(true)) {
       return;
     }
-    deferInTests(event.getSpringApplication().getMainApplicationClass(), environment);
-    SteleConfigProperties config = binder.bindOrCreate("stele.config", SteleConfigProperties.class);
     boolean embedded =
         binder.bind("stele.embedded", Bindable.mapOf(String.class, Object.class)).isBound()
             && binder.bind("stele.embedded.enabled", Boolean.class).orElse(true);
+    Class<?> main = event.getSpringApplication().getMainApplicationClass();
+    deferInTests(main, embedded, environment);
+    SteleConfigProperties config = binder.bindOrCreate("stele.config", SteleConfigProperties.class);
     if (embedded && !(config.deferred() && config.refresh())) {
       throw new IllegalStateException(
           "cannot import "
@@ -76,7 +81,7 @@ final class StartupImport
         }
       }
       for (Read read : reads) {
-        read.finish(config, environment)
+        read.finish(config, environment, has(main, SPRING_TEST) ? TEST_ADVICE : "")
             .addBefore(read.position.toString(), environment.getPropertySources());
       }
     }
@@ -105,16 +110,26 @@ final class StartupImport
    * A test's cluster does not exist yet, and its documents must not come from the real one. A
    * {@code TestPropertySource} on the annotation would conflict with the test's own.
    */
-  private static void deferInTests(@Nullable Class<?> main, ConfigurableEnvironment environment) {
-    if (main != null
+  private static void deferInTests(
+      @Nullable Class<?> main, boolean embedded, ConfigurableEnvironment environment) {
+    String cache = "stele.config.cache-file";
+    MutablePropertySources sources = environment.getPropertySources();
+    if (has(main, "dev.stele.spring.test.AutoConfigureStele")) {
+      sources.addFirst(
+          new MapPropertySource("steleTest", Map.of("stele.config.deferred", true, cache, "")));
+    } else if (embedded
+        && has(main, SPRING_TEST)
+        && TestProperties.mayReplace(cache, environment)) {
+      sources.addFirst(new MapPropertySource("steleTest", Map.of(cache, "")));
+    }
+  }
+
+  private static boolean has(@Nullable Class<?> main, String annotation) {
+    return main != null
         && MergedAnnotations.search(MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
             .withEnclosingClasses(ClassUtils::isInnerClass)
             .from(main)
-            .isPresent("dev.stele.spring.test.AutoConfigureStele")) {
-      Map<String, Object> deferred =
-          Map.of("stele.config.deferred", true, "stele.config.cache-file", "");
-      environment.getPropertySources().addFirst(new MapPropertySource("steleTest", deferred));
-    }
+            .isPresent(annotation);
   }
 
   private record Read(
@@ -122,7 +137,7 @@ final class StartupImport
       ImportedDocument unread,
       @Nullable CompletableFuture<Got<ConfigDocument>> response) {
     /** The store's version, else the cached one, else none if the application can do without. */
-    CurrentDocument finish(SteleConfigProperties config, Environment environment) {
+    CurrentDocument finish(SteleConfigProperties config, Environment environment, String advice) {
       ImportLocation location = position.base == null ? position : position.base;
       Throwable failure = null;
       boolean fatal = false;
@@ -161,7 +176,8 @@ final class StartupImport
               + failure.getMessage()
               + " (no cached version: "
               + noCache
-              + ")",
+              + ")"
+              + advice,
           failure);
     }
   }
