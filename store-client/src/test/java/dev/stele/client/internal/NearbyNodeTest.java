@@ -9,12 +9,14 @@ import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchState;
+import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.FakeNode.Reply;
 import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.RevisionRequest;
-import dev.stele.proto.v1.WatchRequest;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.protobuf.StatusProto;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -186,67 +188,155 @@ final class NearbyNodeTest {
     assertThat(getFor(4)).isEqualTo(61);
   }
 
-  private Watch liveWatchAtB() {
-    Watch watch = client.watch(Selector.all()).start(new Seen());
-    b.watches.last().begins().mark(10);
-    return watch;
+  private Watch watch() {
+    return client.watch(Selector.all()).start(new Seen());
   }
 
-  /** Lets time pass without gets, while b answers requests for progress. */
-  private void watchFor(int seconds) {
-    for (int i = 0; i < 10 * seconds; i++) {
-      FakeWatches.Stream stream = b.watches.last();
-      if (!stream.gone && stream.requests.removeIf(WatchRequest::hasProgress)) {
-        stream.mark(15);
-      }
-      cluster.time.advance(Duration.ofMillis(100));
-    }
+  private void pass(int seconds) {
+    cluster.time.advance(Duration.ofSeconds(seconds));
+  }
+
+  private static void refuses(FakeNode node) {
+    node.watches.last().refuses(FakeWatches.problem("LIMIT_REACHED"));
+  }
+
+  private static StatusRuntimeException tooManyConnections() {
+    return StatusProto.toStatusRuntimeException(
+        StatusProto.fromThrowable(Errors.of(Status.Code.RESOURCE_EXHAUSTED, Reason.LIMIT_REACHED))
+            .toBuilder()
+            .setMessage("eve has 3 connections, and 'limit connections 3' allows no more")
+            .build());
+  }
+
+  @Test
+  void aHealthyWatchStaysAndMeasuresNothing() {
+    Watch watch = watch();
+    b.watches.last().begins().mark(10);
+    pass(10);
+    assertThat(c.hellos()).isZero();
+    assertThat(getFor(10)).isEqualTo(61);
+    assertThat(watch.status().state()).isEqualTo(WatchState.LIVE);
+    assertThat(c.watches.streams).isEmpty();
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void aWatchMovesToTheNearbyNodeFromARecentRevision(boolean leads) {
+  void aNewWatchPrefersTheNearbyNodeUntilItLags(boolean leads) {
     FakeNode near = leads ? a : c;
     if (leads) {
       takes(a, 1, 61);
       takes(c, 60, 120);
     }
-    Watch watch = liveWatchAtB();
-    watchFor(5);
-    assertThat(b.watches.last().gone).isTrue();
-    assertThat(near.watches.last().lastCreate().getFromRevision()).isEqualTo(16);
-    near.watches.last().begins().mark(15);
-    watchFor(20);
+    getFor(4);
+    Watch watch = watch();
+    near.watches.last().begins().mark(10);
+    pass(10);
     assertThat(watch.status().state()).isEqualTo(WatchState.LIVE);
-    assertThat(near.watches.streams).hasSize(1);
+    assertThat(b.watches.streams).isEmpty();
+
+    near.usual = new Reply.Failure(Status.DEADLINE_EXCEEDED.asRuntimeException());
+    pass(3);
+    assertThat(near.watches.last().gone).isTrue();
+    assertThat(b.watches.last().lastCreate().getFromRevision()).isEqualTo(11);
   }
 
   @Test
-  void aFullNearbyNodeFailsNoWatch() {
+  void aNewWatchIgnoresANodeThatNoRecentGetHasConfirmed() {
     getFor(4);
-    Watch watch = client.watch(Selector.all()).start(new Seen());
-    c.watches.last().refuses(FakeWatches.problem("LIMIT_REACHED"));
-    cluster.time.advance(Duration.ofSeconds(1));
-    b.watches.last().begins().mark(10);
-    watchFor(3);
-    assertThat(watch.status().state()).isEqualTo(WatchState.LIVE);
-    assertThat(c.watches.streams).hasSize(1);
+    pass(10);
+    watch();
+    assertThat(c.watches.streams).isEmpty();
+    assertThat(b.watches.streams).hasSize(1);
   }
 
   @Test
-  void aWatchReturnsOnlyAfterTheNearbyNodeHasRecovered() {
+  void aFullNodeDisturbsNoOtherWatchAndIsNoLongerPreferred() {
     getFor(4);
-    Watch watch = client.watch(Selector.all()).start(new Seen());
-    c.usual = Reply.Silence.INSTANCE;
-    c.watches.last().begins().mark(10).breaks();
-    cluster.time.advance(Duration.ofSeconds(1));
-    b.watches.last().begins().mark(10);
-    watchFor(15);
-    assertThat(watch.status().endpoint()).isEqualTo("b:1");
-    assertThat(c.watches.streams).hasSize(1);
+    Watch first = watch();
+    c.watches.last().begins().mark(10);
+    Watch second = watch();
+    refuses(c);
+    refuses(b);
+    a.watches.last().begins().mark(10);
+    getFor(5);
+    assertThat(c.watches.last().gone).isFalse();
+    assertThat(first.status().state()).isEqualTo(WatchState.LIVE);
+    assertThat(second.status().state()).isEqualTo(WatchState.LIVE);
 
+    first.close();
+    second.close();
+    getRarelyFor(200);
+    get();
+    watch();
+    assertThat(c.watches.streams).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWatchFailsOnlyIfAllNodesAreFull(boolean ofConnections) {
+    Watch watch = watch();
+    for (FakeNode node : List.of(b, a, c)) {
+      assertThat(watch.status().state()).isNotEqualTo(WatchState.FAILED);
+      if (ofConnections) {
+        node.watches.last().breaks(tooManyConnections());
+      } else {
+        refuses(node);
+      }
+      pass(2);
+    }
+    assertThat(watch.status().state()).isEqualTo(WatchState.FAILED);
+  }
+
+  @Test
+  void aNewClientOfAFullNodeDiscoversTheOthers() {
+    client = cluster.client("c:1");
+    c.usual = new Reply.Failure(tooManyConnections());
+    watch();
+    for (int i = 0; i < 100 && a.watches.streams.isEmpty(); i++) {
+      if (!c.watches.last().gone) {
+        refuses(c);
+      }
+      cluster.time.advance(Duration.ofMillis(50));
+    }
+    assertThat(a.watches.streams).hasSize(1);
+
+    client = cluster.client("c:1");
+    get();
+  }
+
+  @Test
+  void getsFailOnlyIfAllNodesAreFull() {
+    List.of(a, b, c).forEach(node -> node.usual = new Reply.Failure(tooManyConnections()));
+    CompletableFuture<?> get = client.facts().get(Keys.raw("x/a"));
+    pass(4);
+    assertThat(get)
+        .failsWithin(Duration.ZERO)
+        .withThrowableThat()
+        .withCauseInstanceOf(LimitExceededException.class);
+    assertThat(List.of(a, b, c)).allMatch(node -> node.calls(GetRequest.class) > 0);
+  }
+
+  @Test
+  void getsAvoidAFullNearbyNodeForLong() {
+    getFor(4);
+    c.usual = new Reply.Failure(tooManyConnections());
+    get();
+    int calls = c.calls() + c.hellos();
+    getRarelyFor(500);
+    assertThat(c.calls() + c.hellos()).isEqualTo(calls);
     takes(c, 1, 61);
-    watchFor(10);
-    assertThat(c.watches.streams).hasSize(2);
+    getRarelyFor(150);
+    assertThat(get()).isEqualTo(61);
+  }
+
+  @Test
+  void aForbiddenGetIsSentOnce() {
+    getFor(4);
+    int atLeader = a.calls();
+    c.usual = new Reply.Failure(Errors.of(Status.Code.PERMISSION_DENIED, Reason.FORBIDDEN));
+    CompletableFuture<?> get = client.facts().get(Keys.raw("x/a"));
+    pass(1);
+    assertThat(get).isCompletedExceptionally();
+    assertThat(a.calls()).isEqualTo(atLeader);
   }
 }

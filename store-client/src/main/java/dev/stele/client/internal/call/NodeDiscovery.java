@@ -32,10 +32,12 @@ public final class NodeDiscovery {
   public static void start(RpcClient rpcClient, DiscoveredNodes nodes) {
     NodeDiscovery discovery = new NodeDiscovery(rpcClient, nodes);
     rpcClient.epochs().onOtherNodes(hash -> discovery.changed());
+    nodes.onNeeded(discovery::changed);
   }
 
   private void changed() {
     if (!asking.get() && asking.compareAndSet(false, true)) {
+      nodes.lookupBegan();
       rpcClient.scheduler().schedule(ASK_AFTER_NANOS, this::ask);
     }
   }
@@ -50,6 +52,7 @@ public final class NodeDiscovery {
                     nodes.learn(hello.getEndpointsList());
                     rpcClient.epochs().nodesAre(hello.getHeader().getNodesHash());
                   }
+                  nodes.lookupEnded();
                   // After a failure, the next response to any request triggers another lookup.
                   asking.set(false);
                   return null;

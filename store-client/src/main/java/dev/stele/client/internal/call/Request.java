@@ -13,6 +13,7 @@ import dev.stele.client.internal.call.SessionPool.SessionSequence;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
+import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.NearbyNode;
 import dev.stele.client.internal.transport.RetryPolicy;
@@ -52,6 +53,8 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   /** How often a request checks {@link RpcCall.Timing#isReady}. */
   private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
+  private static final long DISCOVERY_POLL_NANOS = 500_000_000;
+
   /** No refresh is sent while this many attempts are unanswered. */
   private static final int MAX_UNANSWERED = 4;
 
@@ -81,6 +84,8 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** The interval between refreshes; 0 for none. Set before the first attempt. */
   long refreshNanos;
+
+  private int fullNodes;
 
   /** Whether the first attempt may go to a nearby follower. Set before it. */
   boolean mayReadNearby;
@@ -246,10 +251,18 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   private void nearbyFailed(Attempt<Q, A, R> attempt, CallFailure failure) {
     inFlight.remove(attempt);
-    if (failure.isOutage() || failure.exception() instanceof LimitExceededException) {
-      rpcClient
-          .nearby()
-          .leave(attempt.endpoint(), String.valueOf(failure.exception().getMessage()));
+    SteleException why = failure.exception();
+    if (why.reason() == Reason.FORBIDDEN && !failure.retriable() && why.getCause() == null) {
+      // The follower has confirmed the caller's rights with a quorum.
+      fail(why);
+      return;
+    }
+    if (why.reason() == Reason.LIMIT_REACHED) {
+      rpcClient.nearby().leaveFull(attempt.endpoint(), String.valueOf(why.getMessage()));
+    } else if (failure.isOutage()
+        || why instanceof LimitExceededException
+        || why.reason() == Reason.UNAUTHENTICATED) {
+      rpcClient.nearby().leave(attempt.endpoint(), String.valueOf(why.getMessage()));
     }
     if (attempt == current || phase == Phase.DRAINING) {
       lastFailure = lastFailure == null ? failure : lastFailure;
@@ -451,9 +464,25 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   void failed(Attempt<Q, A, R> attempt, CallFailure failure) {
     if (phase != Phase.ENDED) {
       long now = rpcClient.scheduler().nanoTime();
-      handleFailure(
-          attempt, wrongEndpoints().screen(attempt.endpoint(), attempt.sentUnder(), failure, now));
+      CallFailure screened =
+          failure.isConnectionLimit() && attempt.nearby == null
+              ? atFullNode(attempt.endpoint(), failure, now)
+              : wrongEndpoints().screen(attempt.endpoint(), attempt.sentUnder(), failure, now);
+      handleFailure(attempt, screened);
     }
+  }
+
+  /** The limit applies to each node, and other clients may have filled this one as it is nearby. */
+  private CallFailure atFullNode(EndpointConnection full, CallFailure failure, long now) {
+    Endpoints endpoints = rpcClient.endpoints();
+    endpoints.hasNoRoom(full, now);
+    if (endpoints.isDiscovering()
+        && !rpcCall.method().equals(RpcMethod.hello(Route.ANY).method())) {
+      return new CallFailure(failure.exception(), true, false, "", DISCOVERY_POLL_NANOS);
+    }
+    return ++fullNodes < endpoints.reachableLike(full).size()
+        ? CallFailure.elsewhere(failure.exception())
+        : failure;
   }
 
   private void handleFailure(Attempt<Q, A, R> attempt, CallFailure failure) {

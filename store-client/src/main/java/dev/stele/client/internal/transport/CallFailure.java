@@ -85,6 +85,12 @@ public record CallFailure(
         && String.valueOf(exception.getMessage()).startsWith(REPLACED);
   }
 
+  /** Whether the caller has too many connections to this node, which then executes nothing. */
+  public boolean isConnectionLimit() {
+    return exception.reason() == Reason.LIMIT_REACHED
+        && String.valueOf(exception.getMessage()).contains(" connections");
+  }
+
   static CallFailure lastAndEndpointFailed(SteleException exception) {
     return new CallFailure(exception, false, true, "", 0);
   }

@@ -15,6 +15,9 @@ public final class DiscoveredNodes {
   private final boolean discovery;
   private volatile List<String> addresses = List.of();
   private volatile @Nullable Leads leads;
+  private volatile Runnable lookUp = () -> {};
+  private volatile boolean lookingUp;
+  private volatile boolean lookedUp;
 
   /** The leader's address in {@code term}, according to the responses so far. */
   record Leads(String address, Term term) {}
@@ -72,6 +75,30 @@ public final class DiscoveredNodes {
     if (known == null || term.equals(known.term) || term.replaces(known.term)) {
       leads = new Leads(address, term);
     }
+  }
+
+  /** Sets what starts a lookup of the addresses. */
+  public void onNeeded(Runnable lookUp) {
+    this.lookUp = lookUp;
+  }
+
+  public void lookupBegan() {
+    lookingUp = true;
+  }
+
+  public void lookupEnded() {
+    lookedUp = true;
+  }
+
+  /** Starts the first lookup, which otherwise waits for the first response. */
+  void needed() {
+    if (discovery && !lookedUp) {
+      lookUp.run();
+    }
+  }
+
+  boolean isFirstLookupPending() {
+    return discovery && lookingUp && !lookedUp;
   }
 
   /** Remembers the addresses that a node named. Invalid ones are left out. */

@@ -52,7 +52,7 @@ final class DistanceSurvey {
   record Undecided() implements Result {}
 
   /** The leader is clearly closer than all other nodes. */
-  record Leader(EndpointConnection endpoint) implements Result {}
+  record Leader(EndpointConnection endpoint, long readNanos) implements Result {}
 
   record Follower(EndpointConnection endpoint, long readNanos, long leaderReadNanos)
       implements Result {}
@@ -116,7 +116,8 @@ final class DistanceSurvey {
       return ClientFuture.completed(new NoneCloser());
     }
     if (isClearlyCloser(leading, nearest)) {
-      return ClientFuture.completed(new Leader(leader));
+      return reads(leader)
+          .thenApply(it -> it.isEmpty() ? new Undecided() : new Leader(leader, it.get().median()));
     }
     if (isClearlyCloser(nearest, leading)) {
       return reads(nearest.endpoint()).thenCombine(reads(leader), DistanceSurvey::compareReads);

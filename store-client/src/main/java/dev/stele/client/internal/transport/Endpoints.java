@@ -147,11 +147,22 @@ public final class Endpoints {
   }
 
   /**
-   * The endpoints that are worth measuring. The addresses that the cluster names are among them
-   * only if the leader is reached at one: behind a proxy they may not even resolve.
+   * The endpoints that are worth trying although {@code reached} responds. The addresses that the
+   * cluster names are among them only if it is one: behind a proxy they may not even resolve.
    */
-  List<EndpointConnection> reachableLike(EndpointConnection leading) {
-    return nodes.addresses().contains(leading.address()) ? all() : configured;
+  public List<EndpointConnection> reachableLike(EndpointConnection reached) {
+    return nodes.addresses().contains(reached.address()) ? all() : configured;
+  }
+
+  /** Whether a new client is about to learn of the other nodes. */
+  public boolean isDiscovering() {
+    return nodes.isFirstLookupPending();
+  }
+
+  /** Avoids a node that allows this caller no further connection, and looks for the others. */
+  public void hasNoRoom(EndpointConnection full, long nowNanos) {
+    full.failedLastingly(nowNanos);
+    nodes.needed();
   }
 
   /**
@@ -286,7 +297,8 @@ public final class Endpoints {
     }
   }
 
-  @Nullable EndpointConnection learned(String address) {
+  /** Like {@link #at}, but returns null instead of throwing. */
+  public @Nullable EndpointConnection learned(String address) {
     EndpointConnection endpoint = byAddress.get(address);
     return endpoint != null || !HostPort.isEndpoint(address) ? endpoint : learn(address);
   }

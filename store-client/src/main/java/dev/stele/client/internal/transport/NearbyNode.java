@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The node that a client's gets and watches prefer because it is clearly closer, if there is one.
- * Decides when to {@linkplain DistanceSurvey look for it} and when to leave it. An idle client does
- * not look, and neither does one whose reads are fast. Thread-safe.
+ * Decides when to {@linkplain DistanceSurvey look for it} and when to leave it. Only gets make a
+ * client look, and only if they are slow. Thread-safe.
  */
 public final class NearbyNode {
   private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -24,6 +24,12 @@ public final class NearbyNode {
 
   /** How long a fast read shows that the client is on the cluster's network. */
   private static final long FAST_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** A new stream of watches prefers the node only this long after a get there. */
+  private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** How long a client looks for no node after one had no room for it. */
+  public static final long FULL_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   /** Leaving a node sooner than this does not reset the backoff. */
   private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -46,6 +52,7 @@ public final class NearbyNode {
   private Term term = Term.UNKNOWN;
   private boolean surveying;
   private long surveyNanos;
+  private long fullUntilNanos;
   private long searchingSinceNanos;
   private long chosenNanos;
   private boolean hasLeft;
@@ -54,16 +61,25 @@ public final class NearbyNode {
   public static final class Choice {
     private final EndpointConnection endpoint;
 
-    /** What a read takes at the leader; 0 if this node is the leader. */
+    private final boolean leads;
     private final long leaderReadNanos;
 
     /** Concurrent updates may be lost, which only thins out the sample. */
     private volatile long readNanos;
 
-    private Choice(EndpointConnection endpoint, long readNanos, long leaderReadNanos) {
+    private volatile long confirmedNanos;
+
+    private Choice(
+        EndpointConnection endpoint,
+        boolean leads,
+        long readNanos,
+        long leaderReadNanos,
+        long now) {
       this.endpoint = endpoint;
+      this.leads = leads;
       this.readNanos = readNanos;
       this.leaderReadNanos = leaderReadNanos;
+      this.confirmedNanos = now;
     }
 
     /** Among the endpoints for requests. */
@@ -87,24 +103,25 @@ public final class NearbyNode {
     this.checkNanos = scheduler.nanoTime();
     this.fastUntilNanos = checkNanos;
     this.surveyNanos = checkNanos;
+    this.fullUntilNanos = checkNanos;
   }
 
   /** The follower for a linearizable read that begins now; null for the leader. */
   public @Nullable Choice forRead(long nowNanos) {
-    Choice chosen = current(nowNanos);
-    return chosen == null || chosen.leaderReadNanos == 0 ? null : chosen;
-  }
-
-  /** The nearby node among the endpoints of some watches; null if there is none. */
-  public @Nullable EndpointConnection among(Endpoints own, long nowNanos) {
-    Choice chosen = current(nowNanos);
-    return chosen == null ? null : own.learned(chosen.endpoint.address());
-  }
-
-  private @Nullable Choice current(long nowNanos) {
     if (nowNanos - checkNanos >= 0) {
       check(nowNanos);
     }
+    Choice chosen = current(nowNanos);
+    return chosen == null || chosen.leads ? null : chosen;
+  }
+
+  /** The node for a stream of watches that opens now; null if any will do. */
+  public @Nullable Choice forWatches(long nowNanos) {
+    Choice chosen = current(nowNanos);
+    return chosen == null || nowNanos - chosen.confirmedNanos > CONFIRMED_NANOS ? null : chosen;
+  }
+
+  private @Nullable Choice current(long nowNanos) {
     Choice chosen = choice;
     if (chosen != null && chosen.endpoint.isBackingOff(nowNanos)) {
       leave(chosen.endpoint, "it has failed, or reports that it is unhealthy");
@@ -124,7 +141,13 @@ public final class NearbyNode {
     if (fast && fastUntilNanos - nowNanos < FAST_NANOS - CHECK_NANOS) {
       fastUntilNanos = nowNanos + FAST_NANOS;
     }
-    if (at == null || at != choice) {
+    Choice chosen = choice;
+    if (chosen != null
+        && (at == chosen || chosen.leads)
+        && nowNanos - chosen.confirmedNanos >= CHECK_NANOS) {
+      chosen.confirmedNanos = nowNanos;
+    }
+    if (at == null || at != chosen) {
       return;
     }
     long averageNanos = at.readNanos + (tookNanos - at.readNanos) / AVERAGED_READS;
@@ -134,6 +157,14 @@ public final class NearbyNode {
     } else if (averageNanos > at.leaderReadNanos) {
       leave(at.endpoint, "its reads have become slower than the leader's");
     }
+  }
+
+  /** Leaves a node at which a limit is reached. A survey would only find it again. */
+  public void leaveFull(EndpointConnection endpoint, String why) {
+    synchronized (this) {
+      fullUntilNanos = scheduler.nanoTime() + FULL_NANOS;
+    }
+    leave(endpoint, why);
   }
 
   /** Stops preferring this node until a survey finds it again. Does nothing for another node. */
@@ -180,7 +211,10 @@ public final class NearbyNode {
       surveyNanos = now;
     }
     boolean due =
-        !surveying && now - surveyNanos >= 0 && (choice != null || now - fastUntilNanos >= 0);
+        !surveying
+            && now - surveyNanos >= 0
+            && now - fullUntilNanos >= 0
+            && (choice != null || now - fastUntilNanos >= 0);
     surveying |= due;
     return due;
   }
@@ -198,11 +232,12 @@ public final class NearbyNode {
   }
 
   private void surveyed(Term surveyed, Result result) {
+    long now = scheduler.nanoTime();
     Choice found = null;
     if (result instanceof Follower it) {
-      found = new Choice(it.endpoint(), it.readNanos(), it.leaderReadNanos());
+      found = new Choice(it.endpoint(), false, it.readNanos(), it.leaderReadNanos(), now);
     } else if (result instanceof Leader it) {
-      found = new Choice(it.endpoint(), 0, 0);
+      found = new Choice(it.endpoint(), true, it.readNanos(), it.readNanos(), now);
     }
     Choice before = choice;
     if (before != null && found == null) {
@@ -220,10 +255,10 @@ public final class NearbyNode {
   /** Returns false if the result is outdated. */
   private synchronized boolean adopt(Term surveyed, @Nullable Choice found, Result result) {
     surveying = false;
-    if (!surveyed.equals(term)) {
+    long now = scheduler.nanoTime();
+    if (!surveyed.equals(term) || now - fullUntilNanos < 0) {
       return false;
     }
-    long now = scheduler.nanoTime();
     chosenNanos = choice == null ? now : chosenNanos;
     choice = found;
     if (found != null || result instanceof OneNetwork) {

@@ -6,11 +6,13 @@ import dev.stele.client.WatchListener;
 import dev.stele.client.WatchState;
 import dev.stele.client.WatchStatus;
 import dev.stele.client.error.FencedException;
+import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.check.ClientClosed;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.Backoff;
+import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.watch.EventSequence.Delivery;
 import dev.stele.client.internal.watch.WatchConnection.RetryDecision;
@@ -20,9 +22,11 @@ import dev.stele.proto.v1.RequestProgress;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatchResponse;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -75,6 +79,10 @@ public final class Subscription {
   private long id;
   private boolean created;
   private boolean ended;
+
+  /** The nodes that were tried since a full one refused this watch. */
+  private @Nullable Set<EndpointConnection> tried;
+
   private boolean resting;
   private int rests;
   private long target;
@@ -212,15 +220,6 @@ public final class Subscription {
     return handle.isAwaited();
   }
 
-  /** A named watcher stays, because waits for its reports would miss it while it moves. */
-  boolean isMovable() {
-    return isLive() && spec.name() == null;
-  }
-
-  long quietNanos(long nowNanos) {
-    return nowNanos - contactNanos;
-  }
-
   void wasSilent() {
     silences++;
   }
@@ -318,6 +317,7 @@ public final class Subscription {
           contactNanos - TimeUnit.MILLISECONDS.toNanos(header.getLeaderContactAgeMillis()));
     }
     created = true;
+    tried = null;
     WatchStream carrier = stream;
     if (carrier != null) {
       connection.created(carrier);
@@ -398,9 +398,7 @@ public final class Subscription {
     if (next == connection) {
       connection.attach(this);
     } else {
-      connection.leave(this);
-      connection = next;
-      next.join(this);
+      moveTo(next);
     }
   }
 
@@ -437,16 +435,43 @@ public final class Subscription {
     }
     carrier.forget(id);
     RetryDecision decision = RetryDecision.on(problem);
-    if (decision == RetryDecision.ELSEWHERE || connection.isNearbyNodeFull(problem)) {
+    if (decision == RetryDecision.ELSEWHERE) {
       carrier.broken(problem);
       return;
     }
+    boolean began = created;
     detach();
     switch (decision) {
       case LATER -> rest(problem, WatchState.RECONNECTING);
       case COMPACTED -> compacted(problem);
-      default -> fail(problem);
+      default -> failOrMove(carrier.endpoint(), problem, began);
     }
+  }
+
+  /** Limits on watches and connections apply to each node, so another one may have room. */
+  private void failOrMove(EndpointConnection node, SteleException problem, boolean began) {
+    if (ended || began || problem.reason() != Reason.LIMIT_REACHED) {
+      fail(problem);
+      return;
+    }
+    if (tried == null) {
+      tried = new HashSet<>();
+    }
+    WatchConnection next = connection.overflow(node, tried);
+    if (next != null) {
+      become(WatchState.RECONNECTING, problem);
+      moveTo(next);
+    } else if (connection.isDiscovering()) {
+      rest(problem, WatchState.RECONNECTING);
+    } else {
+      fail(problem);
+    }
+  }
+
+  private void moveTo(WatchConnection next) {
+    connection.leave(this);
+    connection = next;
+    next.join(this);
   }
 
   private void compacted(SteleException problem) {
@@ -472,7 +497,9 @@ public final class Subscription {
                 connection.execute(
                     () -> {
                       resting = false;
-                      connection.attach(this);
+                      if (!ended) {
+                        connection.join(this);
+                      }
                     }));
   }
 
@@ -481,12 +508,13 @@ public final class Subscription {
    *
    * @param retried whether another one follows
    */
-  void streamBroken(SteleException reason, boolean retried) {
+  void streamBroken(EndpointConnection node, SteleException reason, boolean retried) {
+    boolean began = created;
     detach();
     if (retried) {
       become(WatchState.RECONNECTING, reason);
     } else {
-      fail(reason);
+      failOrMove(node, reason, began);
     }
   }
 
@@ -505,7 +533,7 @@ public final class Subscription {
     }
   }
 
-  void detach() {
+  private void detach() {
     WatchStream carrier = stream;
     stream = null;
     created = false;

@@ -12,16 +12,18 @@ import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
+import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.ReconnectingStream;
 import dev.stele.client.internal.transport.RetryPolicy;
 import io.grpc.SynchronizationContext;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -32,20 +34,26 @@ import org.jspecify.annotations.Nullable;
 final class WatchConnection extends ReconnectingStream<WatchStream> {
   private static final Log LOG = Log.of(WatchConnection.class);
 
-  /** A watch moves only with a position this recent, so that no compaction has passed it. */
-  private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(1);
-
   private final SynchronizationContext context;
   private final Set<Subscription> members = new LinkedHashSet<>();
   private final Executor listeners;
   private final Supplier<RetryPolicy> policies;
   private final WatchConnection shared;
 
-  /** Null for watches of a fixed node, and for a stream of one watch. */
+  /** The stream on which watches start. It may be this one. */
+  private final WatchConnection root;
+
+  /** Null for watches of a fixed node. */
+  private final @Nullable Endpoints endpoints;
+
+  /** Set only in the root, unless its node is fixed. */
   private final @Nullable NearbyPreference nearby;
 
-  /** Whether the last stream would have gone to another node without that preference. */
-  private boolean redirected;
+  /** The root's streams for watches that a full node refused, by the node that each tried first. */
+  private final Map<EndpointConnection, WatchConnection> overflows = new HashMap<>();
+
+  /** Where the next stream opens; null leaves that to the retry policy. */
+  private @Nullable EndpointConnection directed;
 
   /** Streams of one watch each, whose listener is too slow for its initial state. */
   private final Set<WatchConnection> dedicated = new LinkedHashSet<>();
@@ -61,21 +69,29 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
       Scheduler scheduler,
       Supplier<RetryPolicy> policies,
       Executor listeners,
+      @Nullable Endpoints endpoints,
       @Nullable NearbyPreference nearby) {
     super("watches", epochs, scheduler, policies.get());
     this.policies = policies;
     this.listeners = listeners;
     this.context = new SynchronizationContext(this::fault);
     this.shared = this;
+    this.root = this;
+    this.endpoints = endpoints;
     this.nearby = nearby;
   }
 
-  private WatchConnection(WatchConnection shared) {
-    super("watches", shared.epochs(), shared.scheduler(), shared.policies.get());
-    this.policies = shared.policies;
-    this.listeners = shared.listeners;
-    this.context = shared.context;
-    this.shared = shared;
+  /**
+   * @param shared null if this stream is itself shared
+   */
+  private WatchConnection(WatchConnection root, @Nullable WatchConnection shared) {
+    super("watches", root.epochs(), root.scheduler(), root.policies.get());
+    this.policies = root.policies;
+    this.listeners = root.listeners;
+    this.context = root.context;
+    this.shared = shared == null ? this : shared;
+    this.root = root;
+    this.endpoints = root.endpoints;
     this.nearby = null;
   }
 
@@ -86,7 +102,9 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
 
   /** Returns a stream for one watch, in the same context. */
   WatchConnection dedicate() {
-    WatchConnection own = new WatchConnection(shared);
+    WatchConnection own = new WatchConnection(root, shared);
+    WatchStream open = current();
+    own.directed = shared == root || open == null ? null : open.endpoint();
     shared.dedicated.add(own);
     return own;
   }
@@ -130,33 +148,44 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
 
   @Override
   protected WatchStream newCall(EndpointConnection endpoint) {
-    EndpointConnection near = nearby == null ? null : nearby.node(scheduler().nanoTime());
-    redirected = near != null && near != endpoint;
-    return new WatchStream(this, near == null ? endpoint : near);
+    EndpointConnection there = directed == null ? endpoint : directed;
+    directed = null;
+    return nearby == null ? new WatchStream(this, there) : nearby.open(this, there);
   }
 
-  /** Moves the watches to the nearby node, if they are elsewhere and can. Returns whether so. */
-  boolean movesNearby(WatchStream stream, long now) {
-    EndpointConnection near = nearby == null ? null : nearby.node(now);
-    if (near == null
-        || near == stream.endpoint()
-        || !members.stream().allMatch(Subscription::isMovable)) {
-      return false;
-    }
-    List<Subscription> quiet =
-        members.stream().filter(watch -> watch.quietNanos(now) > RECENT_NANOS).toList();
-    quiet.forEach(Subscription::requestProgress);
-    if (quiet.isEmpty()) {
-      end();
-      members.forEach(Subscription::detach);
-      resume();
-    }
-    return quiet.isEmpty();
+  boolean isOn(WatchStream stream) {
+    return current() == stream;
   }
 
-  /** All clients of a zone prefer one node, and its limits must not fail their watches. */
-  boolean isNearbyNodeFull(SteleException refusal) {
-    return redirected && refusal instanceof LimitExceededException;
+  /** Whether more nodes may soon be known. */
+  boolean isDiscovering() {
+    return endpoints != null && endpoints.isDiscovering();
+  }
+
+  /**
+   * Returns another stream for a watch that a full node has refused, so that the watches of this
+   * one are not disturbed. Null if no node is left to try.
+   *
+   * @param tried the nodes that the watch has tried; this method adds to them
+   */
+  @Nullable WatchConnection overflow(EndpointConnection full, Set<EndpointConnection> tried) {
+    if (endpoints == null) {
+      return null;
+    }
+    if (root.nearby != null) {
+      root.nearby.full(full, scheduler().nanoTime());
+    }
+    tried.add(full);
+    root.overflows.values().removeIf(it -> it.members.isEmpty() && it.dedicated.isEmpty());
+    for (EndpointConnection other : endpoints.reachableLike(full)) {
+      if (tried.add(other)) {
+        WatchConnection next =
+            root.overflows.computeIfAbsent(other, key -> new WatchConnection(root, null));
+        next.directed = next.isIdle() ? other : null;
+        return next;
+      }
+    }
+    return null;
   }
 
   @Override
@@ -175,9 +204,7 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   @Override
   protected boolean isWorthRetrying(CallFailure failure) {
     RetryDecision decision = RetryDecision.on(failure.exception());
-    return decision == RetryDecision.ELSEWHERE
-        || decision == RetryDecision.LATER
-        || isNearbyNodeFull(failure.exception());
+    return decision == RetryDecision.ELSEWHERE || decision == RetryDecision.LATER;
   }
 
   @Override
@@ -186,8 +213,11 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
     if (nearby != null) {
       nearby.failed(call.endpoint(), failure, scheduler().nanoTime());
     }
+    if (endpoints != null && failure.isConnectionLimit()) {
+      endpoints.hasNoRoom(call.endpoint(), scheduler().nanoTime());
+    }
     for (Subscription watch : List.copyOf(members)) {
-      watch.streamBroken(failure.exception(), retried);
+      watch.streamBroken(call.endpoint(), failure.exception(), retried);
     }
   }
 
@@ -195,6 +225,7 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   @Override
   protected void close() {
     super.close();
+    List.copyOf(overflows.values()).forEach(WatchConnection::close);
     List.copyOf(dedicated).forEach(WatchConnection::close);
     List.copyOf(members).forEach(Subscription::closeNow);
   }
@@ -202,9 +233,14 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   /** Handles a bug in this client: it is better to fail a watch than to let it stall silently. */
   private void fault(Thread thread, Throwable failure) {
     LOG.atError().setCause(failure).log("watches fail because of a bug in this client");
+    all().forEach(watch -> watch.fail(failure));
+  }
+
+  private List<Subscription> all() {
     List<Subscription> all = new ArrayList<>(members);
     dedicated.forEach(own -> all.addAll(own.members));
-    all.forEach(watch -> watch.fail(failure));
+    overflows.values().forEach(other -> all.addAll(other.all()));
+    return all;
   }
 
   /** What a watch does when a node refuses or ends it. */

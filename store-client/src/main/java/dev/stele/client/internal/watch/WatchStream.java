@@ -270,10 +270,8 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     }
     wasFull = unconsumedBytes >= MAX_UNCONSUMED_BYTES;
     List.copyOf(byId.values()).forEach(watch -> watch.checkLag(now));
-    if (!connection.movesNearby(this, now)) {
-      probeIfAwaited(now);
-      checkSilence(now);
-    }
+    probeIfAwaited(now);
+    checkSilence(now);
   }
 
   private void probeIfAwaited(long now) {

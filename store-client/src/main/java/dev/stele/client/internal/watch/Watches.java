@@ -170,6 +170,7 @@ public final class Watches implements AutoCloseable {
                 () ->
                     new RetryPolicy(endpoints, scheduler, Rules.watch(only, maxBackoff.toNanos())),
                 executor,
+                only == null ? endpoints : null,
                 only == null ? new NearbyPreference(nearby, endpoints) : null));
   }
 

@@ -4,6 +4,7 @@ package dev.stele.server.transport.call;
 import static dev.stele.server.transport.call.CallCheck.PASSED;
 import static dev.stele.server.transport.call.CallCheck.refuse;
 
+import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.CallerLimit;
@@ -21,6 +22,7 @@ import dev.stele.server.request.Source;
 import dev.stele.server.transport.Connection;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Refuses the callers that lack the {@link Role} of their method. Thread-safe. */
 public final class Authorization {
@@ -131,15 +133,22 @@ public final class Authorization {
       return Optional.empty();
     }
     Rights rights = rights(caller);
-    return connection.claim(
-        caller.name(),
-        has ->
-            accesses
-                .beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has)
-                .or(() -> beyondShare(connection, caller, rights, has)));
+    AtomicBoolean beyondGrant = new AtomicBoolean();
+    Optional<String> why =
+        connection.claim(
+            caller.name(),
+            has -> {
+              Optional<String> limit =
+                  accesses.beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has);
+              beyondGrant.set(limit.isPresent());
+              return limit.or(() -> beyondShare(connection, caller, rights, has));
+            });
+    // Hello names the other nodes, where the grant may still allow a connection.
+    String hello = ClusterGrpc.getHelloMethod().getFullMethodName();
+    boolean exempt = beyondGrant.get() && call.rpc().method().getFullMethodName().equals(hello);
+    return exempt ? Optional.empty() : why;
   }
 
-  /** Closes a connection beyond the caller's share, because it takes a slot even without calls. */
   private Optional<String> beyondShare(
       Connection connection, Principal caller, Rights rights, int has) {
     Optional<String> why =
