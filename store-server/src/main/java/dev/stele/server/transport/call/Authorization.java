@@ -4,7 +4,6 @@ package dev.stele.server.transport.call;
 import static dev.stele.server.transport.call.CallCheck.PASSED;
 import static dev.stele.server.transport.call.CallCheck.refuse;
 
-import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.CallerLimit;
@@ -143,10 +142,7 @@ public final class Authorization {
               beyondGrant.set(limit.isPresent());
               return limit.or(() -> beyondShare(connection, caller, rights, has));
             });
-    // Hello names the other nodes, where the grant may still allow a connection.
-    String hello = ClusterGrpc.getHelloMethod().getFullMethodName();
-    boolean exempt = beyondGrant.get() && call.rpc().method().getFullMethodName().equals(hello);
-    return exempt ? Optional.empty() : why;
+    return beyondGrant.get() && call.rpc().has(Trait.WHEN_FULL) ? Optional.empty() : why;
   }
 
   private Optional<String> beyondShare(
