@@ -18,14 +18,19 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -39,6 +44,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.env.MapPropertySource;
 
 /** What a change of a document does to beans that are in use. */
 final class ConfigRebindIT {
@@ -69,8 +75,22 @@ final class ConfigRebindIT {
   }
 
   @Import(ConfigImportIT.Application.class)
-  @EnableConfigurationProperties({Mailer.class, Settings.class})
+  @EnableConfigurationProperties({Mailer.class, Settings.class, Unusual.class})
   static class Application {
+    private final Map<String, String> shared = new TreeMap<>();
+
+    @Bean
+    @ConfigurationProperties("left")
+    Table left() {
+      return new Table(shared);
+    }
+
+    @Bean
+    @ConfigurationProperties("right")
+    Table right() {
+      return new Table(shared);
+    }
+
     @Bean
     Audit audit() {
       return new Audit();
@@ -187,6 +207,116 @@ final class ConfigRebindIT {
     }
   }
 
+  static class Table {
+    private final Map<String, String> rows;
+
+    Table(Map<String, String> rows) {
+      this.rows = rows;
+    }
+
+    public Map<String, String> getRows() {
+      return rows;
+    }
+  }
+
+  /** Accessors that do more than read and write a field. */
+  @ConfigurationProperties("unusual")
+  static class Unusual {
+    final Map<String, String> driver = new TreeMap<>();
+    String allow = ".*";
+    @Nullable Pattern compiled;
+    String host = "localhost";
+    @Nullable String url;
+    String path = "/api/";
+    @Nullable String proxy;
+    @Nullable String key;
+    @Nullable String region;
+    List<String> order = new ArrayList<>();
+    Set<String> headers = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+
+    Unusual() {
+      headers.add("Accept");
+    }
+
+    public Pattern getAllow() {
+      if (compiled == null) {
+        compiled = Pattern.compile(allow);
+      }
+      return compiled;
+    }
+
+    public void setAllow(String allow) {
+      this.allow = allow;
+    }
+
+    public void setHost(String host) {
+      this.host = host;
+    }
+
+    public String getUrl() {
+      return url != null ? url : "https://" + host;
+    }
+
+    public void setUrl(@Nullable String url) {
+      this.url = url;
+    }
+
+    public String getPath() {
+      return path;
+    }
+
+    public void setPath(String path) {
+      this.path = path + "/";
+    }
+
+    public Optional<String> getProxy() {
+      return Optional.ofNullable(proxy);
+    }
+
+    public void setProxy(@Nullable String proxy) {
+      this.proxy = proxy;
+    }
+
+    public String getKey() {
+      return Objects.requireNonNull(key);
+    }
+
+    public void setKey(@Nullable String key) {
+      this.key = key;
+    }
+
+    public void setRegion(String region) {
+      this.region = region;
+      driver.put("region", region.trim());
+    }
+
+    public String getPassword() {
+      return "masked";
+    }
+
+    public void setPassword(String password) {
+      driver.put("password", password);
+    }
+
+    public List<String> getOrder() {
+      return order;
+    }
+
+    public void setOrder(List<String> order) {
+      if (!order.isEmpty()) {
+        this.order = order;
+      }
+    }
+
+    public Set<String> getHeaders() {
+      return headers;
+    }
+
+    public void setHeaders(Set<String> headers) {
+      this.headers = headers;
+    }
+  }
+
   static class Range {
     private int min;
     private int max = 10;
@@ -298,6 +428,46 @@ final class ConfigRebindIT {
   }
 
   @Test
+  void defaultsComeFromFieldsAndWhatCannotBeResetIsNamed() {
+    String all =
+        """
+        unusual: {allow: a.*, host: old, url: u, path: /v2, proxy: p, key: k, region: eu,
+          order: [down, up], headers: [x]}
+        left.rows.k: a
+        right.rows.k: a
+        """;
+    start(all);
+    Unusual bean = app.getBean(Unusual.class);
+    assertThat(bean.getAllow()).hasToString("a.*");
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    logger("dev.stele.spring.config").addAppender(log);
+    try {
+      accept("unusual.host: new\nright.rows.k: a");
+      assertThat(bean.getUrl()).isEqualTo("https://new");
+      assertThat(bean.path).isEqualTo("/api/");
+      assertThat(bean.proxy).isNull();
+      assertThat(bean.key).isNull();
+      assertThat(bean.order).isEmpty();
+      assertThat(bean.headers.contains("ACCEPT")).isTrue();
+      assertThat(bean.region).isEqualTo("eu");
+      assertThat(app.getBean("right", Table.class).rows).containsOnlyKeys("k");
+      assertThat(health(app)).contains("keptUntilRestart=[left.rows, unusual.region]");
+      refuse(all + "unusual.password: SECRET\nlimit: many", "scopedTarget.limit");
+      assertThat(bean.proxy).isNull();
+      assertThat(health(app)).contains("[left.rows, unusual.password, unusual.region]");
+    } finally {
+      logger("dev.stele.spring.config").detachAppender(log);
+    }
+    assertThat(log.list)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .anyMatch(it -> it.endsWith("until a restart: [left.rows, unusual.region]"))
+        .anyMatch(it -> it.endsWith("restart: [left.rows, unusual.password, unusual.region]"));
+    accept(all + "unusual.password: next");
+    assertThat(health(app)).doesNotContain("keptUntilRestart");
+  }
+
+  @Test
   void aMapKeepsTheEntriesThatTheApplicationAdded() {
     start("settings.ranges.x.min: 1");
     Map<String, Range> ranges = app.getBean(Settings.class).getRanges();
@@ -314,8 +484,16 @@ final class ConfigRebindIT {
     refuse("logging.level.rebind.second: TRACE\nlimit: many", "scopedTarget.limit");
     assertThat(logger("rebind.first").getLevel()).isEqualTo(Level.DEBUG);
     assertThat(logger("rebind.second").getLevel()).isEqualTo(Level.ERROR);
+    app.getEnvironment()
+        .getPropertySources()
+        .addFirst(new MapPropertySource("outside", Map.of("logging.level.rebind.third", "LOUD")));
+    accept("logging.level.rebind.second: TRACE");
+    assertThat(logger("rebind.second").getLevel()).isEqualTo(Level.TRACE);
+    refuse("logging.level.rebind.second: LOUD", "Could not bind logging.level.rebind.second");
     accept("");
-    assertThat(logger("rebind.first").getLevel()).isNull();
+    assertThat(logger("rebind.second").getLevel()).isEqualTo(Level.ERROR);
+    assertThat(logger("rebind.first").getLevel()).isEqualTo(Level.DEBUG);
+    assertThat(health(app)).contains("keptUntilRestart=[logging.level.rebind.first]");
   }
 
   @Test

@@ -23,7 +23,6 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,12 +44,24 @@ final class ConfigRefresher
     implements SmartLifecycle, HealthDetails, ApplicationListener<ApplicationStartedEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigRefresher.class);
 
+  /** Carries a change to the beans. Without Spring Cloud, nothing does. */
+  interface Beans {
+    default void beforeChange() {}
+
+    default void refresh(Set<String> changed) {}
+
+    /** The removed or refused properties that could not be reset. */
+    default Set<String> kept() {
+      return Set.of();
+    }
+  }
+
   private final StoreClient client;
   private final SteleConfigProperties properties;
   private final ConfigurableApplicationContext context;
   private final MutablePropertySources sources;
   private final Supplier<Binder> binder;
-  private final Consumer<Set<String>> refreshBeans;
+  private final Beans beans;
   private final Map<String, CurrentDocument> documents = new ConcurrentHashMap<>();
   private final Map<String, Replica> replicas = new ConcurrentHashMap<>();
 
@@ -62,6 +73,7 @@ final class ConfigRefresher
   private volatile @Nullable String cacheProblem;
   private volatile Set<String> orderDifference = Set.of();
   private volatile boolean running;
+  private Set<String> reportedKept = Set.of();
   private boolean accepted;
   private boolean retryScheduled;
 
@@ -70,12 +82,12 @@ final class ConfigRefresher
       SteleConfigProperties properties,
       ConfigurableApplicationContext context,
       Supplier<Binder> binder,
-      Consumer<Set<String>> refreshBeans) {
+      Beans beans) {
     this.client = client;
     this.properties = properties;
     this.context = context;
     this.binder = binder;
-    this.refreshBeans = refreshBeans;
+    this.beans = beans;
     this.sources = context.getEnvironment().getPropertySources();
     for (PropertySource<?> source : sources) {
       CurrentDocument current = CurrentDocument.behind(source).orElse(null);
@@ -150,6 +162,7 @@ final class ConfigRefresher
     if (refusal.isPresent() || !current.version().sections().equals(before.sections())) {
       retryWaiting(key);
     }
+    reportKept();
     if (waiting.containsKey(key)) {
       return refuse(key, refusal.orElseThrow());
     }
@@ -158,6 +171,14 @@ final class ConfigRefresher
     }
     writeCache();
     return Verdict.accept();
+  }
+
+  private void reportKept() {
+    Set<String> kept = beans.kept();
+    if (!reportedKept.containsAll(kept)) {
+      LOG.warn("these removed or refused properties keep their value until a restart: {}", kept);
+    }
+    reportedKept = kept;
   }
 
   private static Verdict refuse(String key, String reason) {
@@ -214,16 +235,17 @@ final class ConfigRefresher
     List<Runnable> conversions = TrialBindings.conversions(context, binder.get());
     List<Runnable> validations = TrialBindings.validations(context);
     boolean settersRan = false;
+    beans.beforeChange();
     switchTo(next);
     try {
       conversions.forEach(Runnable::run);
       settersRan = true;
       validations.forEach(Runnable::run);
-      refreshBeans.accept(changed);
+      beans.refresh(changed);
     } catch (RuntimeException refused) {
       switchTo(before);
       if (settersRan) {
-        refreshBeans.accept(changed);
+        beans.refresh(changed);
       }
       throw refused;
     }
@@ -297,6 +319,10 @@ final class ConfigRefresher
     Optional.ofNullable(cacheProblem).ifPresent(it -> all.put("cacheProblem", it));
     if (!orderDifference.isEmpty()) {
       all.put("differsFromSpringOrder", orderDifference);
+    }
+    Set<String> kept = beans.kept();
+    if (!kept.isEmpty()) {
+      all.put("keptUntilRestart", kept);
     }
     details.put("config", all);
   }

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring.config;
 
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBean;
@@ -17,6 +21,8 @@ import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyState;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.PriorityOrdered;
 
@@ -68,52 +74,113 @@ final class PropertyDefaults
     return new Binding(parent);
   }
 
+  /** The properties that are no longer supplied, but could not be reset. */
+  Stream<String> kept() {
+    return properties().filter(it -> it.kept).map(it -> it.step.name.toString());
+  }
+
+  private Stream<BoundProperty> properties() {
+    return beans.values().stream().flatMap(it -> List.copyOf(it.bound.values()).stream());
+  }
+
+  private static boolean isSupplied(ConfigurationPropertyName name, BindContext binding) {
+    for (ConfigurationPropertySource source : binding.getSources()) {
+      if (source.getConfigurationProperty(name) != null
+          || source.containsDescendantOf(name) == ConfigurationPropertyState.PRESENT) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** One binding of one bean. */
   private final class Binding extends AbstractBindHandler {
-    private final Map<ConfigurationPropertyName, BoundProperty> started = new HashMap<>();
-    private @Nullable Bean bean;
-    private int prefixLength;
+    /** The steps in progress, by depth. */
+    private final Map<Integer, BindStep> steps = new HashMap<>();
 
-    /**
-     * The binder creates the parts of this list, map or write-only bean anew, so they need no
-     * reset.
-     */
-    private @Nullable ConfigurationPropertyName container;
+    private @Nullable Bean bean;
+
+    /** The binder calls a setter between the end of its step and the next event. */
+    private @Nullable Runnable afterSetter;
 
     Binding(BindHandler parent) {
       super(parent);
     }
 
     @Override
+    @SuppressWarnings("unchecked") // The step returns what the target's getter does.
     public <T> Bindable<T> onStart(
         ConfigurationPropertyName name, Bindable<T> target, BindContext binding) {
-      if (binding.getDepth() == 0) {
-        begin(name, target, binding);
+      checkSetter();
+      int depth = binding.getDepth();
+      if (depth == 0) {
+        begin(target, binding);
       }
-      if (bean != null && (container == null || !container.isAncestorOf(name))) {
-        container = BoundProperty.isContainer(target) || target.getValue() == null ? name : null;
-        BoundProperty known = bean.bound.get(name);
-        if (known != null && !known.isMap()) {
-          started.put(name, known);
-        } else if (target.getValue() != null && BoundProperty.isSupplied(name, binding)) {
-          BoundProperty.read(bean.instance, prefixLength, name, target, binding)
-              .ifPresent(it -> started.put(name, it));
-        }
+      steps.remove(depth);
+      BindStep parent = steps.get(depth - 1);
+      // The binder creates the parts of a list, map or write-only bean anew, so they need no reset.
+      boolean lasts = parent != null && parent.hasGetter() && !BindStep.isContainer(parent.target);
+      if (bean == null || (depth > 0 && !lasts)) {
+        return super.onStart(name, target, binding);
       }
-      return super.onStart(name, target, binding);
+      BindStep step = new BindStep(parent, name, target);
+      steps.put(depth, step);
+      if (step.mergesMap() && isSupplied(name, binding)) {
+        suppliedKeys(step, binding).forEach(key -> step.entries.put(key, Optional.empty()));
+      }
+      return super.onStart(
+          name,
+          step.hasGetter() ? target.withSuppliedValue(() -> (T) step.observe()) : target,
+          binding);
     }
 
-    /** Resets come first, because a supplied property may be an alias of a removed one. */
-    private void begin(ConfigurationPropertyName prefix, Bindable<?> target, BindContext binding) {
+    /**
+     * Resets come first, because a supplied property may be an alias of a removed one. They run in
+     * reverse, because a setter may have changed the default of a later property.
+     */
+    private void begin(Bindable<?> target, BindContext binding) {
       if (binder == null) {
         binder = binding.getBinder();
       }
       Object instance = target.getValue() == null ? null : target.getValue().get();
-      prefixLength = prefix.getNumberOfElements();
       bean = beans.values().stream().filter(it -> it.instance == instance).findAny().orElse(null);
-      if (bean != null) {
-        bean.bound.values().removeIf(it -> it.resetIfRemoved(binding));
+      if (bean == null) {
+        return;
       }
+      List<BoundProperty> bound = new ArrayList<>(bean.bound.values());
+      Collections.reverse(bound);
+      for (BoundProperty property : bound) {
+        if (!isSupplied(property.step.name, binding)) {
+          reset(bean, property, Set.of());
+        } else if (property.step.mergesMap()) {
+          reset(bean, property, suppliedKeys(property.step, binding));
+        }
+      }
+    }
+
+    private Set<?> suppliedKeys(BindStep step, BindContext binding) {
+      try {
+        return step.suppliedKeys(binding);
+      } catch (RuntimeException invalid) {
+        // The binder reports it.
+        return Set.copyOf(step.entries.keySet());
+      }
+    }
+
+    private void reset(Bean owner, BoundProperty property, Set<?> suppliedKeys) {
+      property.reset(suppliedKeys, properties().anyMatch(property::overlaps));
+      if (suppliedKeys.isEmpty() && !property.kept) {
+        owner.bound.remove(property.step.name);
+      }
+    }
+
+    @Override
+    public Object onFailure(
+        ConfigurationPropertyName name, Bindable<?> target, BindContext binding, Exception error)
+        throws Exception {
+      afterSetter = null;
+      Optional.ofNullable(steps.get(binding.getDepth())).ifPresent(BindStep::failed);
+      return super.onFailure(name, target, binding, error);
     }
 
     @Override
@@ -123,16 +190,43 @@ final class PropertyDefaults
         BindContext binding,
         @Nullable Object result)
         throws Exception {
-      BoundProperty property = started.remove(name);
-      if (bean != null && property != null) {
+      checkSetter();
+      BindStep step = steps.remove(binding.getDepth());
+      if (bean != null && step != null) {
+        BoundProperty known = bean.bound.get(name);
         if (result != null) {
-          bean.bound.merge(name, property, BoundProperty::boundAgain);
-        } else {
+          record(bean, step, result);
+        } else if (known != null) {
           // An empty value counts as none, except for a string.
-          Optional.ofNullable(bean.bound.remove(name)).ifPresent(BoundProperty::reset);
+          reset(bean, known, Set.of());
         }
       }
+      if (binding.getDepth() == 0) {
+        checkSetter();
+      }
       super.onFinish(name, target, binding, result);
+    }
+
+    private void record(Bean owner, BindStep step, Object result) {
+      BoundProperty known = owner.bound.get(step.name);
+      BoundProperty property;
+      try {
+        property = known == null ? new BoundProperty(step) : known;
+      } catch (RuntimeException noOwner) {
+        // The binder fails too, or passes the value to a constructor.
+        return;
+      }
+      if (known != null || property.needsReset(result)) {
+        owner.bound.put(step.name, property);
+        step.entries.forEach(property.step.entries::putIfAbsent);
+        property.kept &= step.mergesMap();
+        afterSetter = () -> property.afterSetter(result);
+      }
+    }
+
+    private void checkSetter() {
+      Optional.ofNullable(afterSetter).ifPresent(Runnable::run);
+      afterSetter = null;
     }
   }
 }

@@ -3,7 +3,8 @@ package dev.stele.spring.config;
 
 import dev.stele.client.StoreClient;
 import java.util.Set;
-import java.util.function.Consumer;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
@@ -50,7 +51,7 @@ public class SteleConfigAutoConfiguration {
         properties,
         context,
         defaults::binder,
-        hasCloud(context) ? CloudBeans.refresher(context) : changed -> {});
+        hasCloud(context) ? new CloudBeans(context, defaults) : new ConfigRefresher.Beans() {});
   }
 
   private static boolean hasCloud(ConfigurableApplicationContext context) {
@@ -59,18 +60,32 @@ public class SteleConfigAutoConfiguration {
   }
 
   /** Loaded only with spring-cloud-context. */
-  private static final class CloudBeans {
-    static Consumer<Set<String>> refresher(ConfigurableApplicationContext context) {
-      LogLevels levels =
+  private static final class CloudBeans implements ConfigRefresher.Beans {
+    private final ConfigurableApplicationContext context;
+    private final PropertyDefaults defaults;
+    private final LogLevels levels;
+
+    CloudBeans(ConfigurableApplicationContext context, PropertyDefaults defaults) {
+      this.context = context;
+      this.defaults = defaults;
+      this.levels =
           new LogLevels(
               context.getEnvironment(), LoggingSystem.get(LoggingSystem.class.getClassLoader()));
-      return changed -> {
-        levels.beforeRefresh();
-        refresh(context, changed);
-      };
     }
 
-    private static void refresh(ConfigurableApplicationContext context, Set<String> changed) {
+    @Override
+    public void beforeChange() {
+      levels.beforeChange();
+    }
+
+    @Override
+    public Set<String> kept() {
+      return new TreeSet<>(Stream.concat(defaults.kept(), levels.kept()).toList());
+    }
+
+    @Override
+    public void refresh(Set<String> changed) {
+      levels.beforeRefresh();
       context.publishEvent(new EnvironmentChangeEvent(context, changed));
       context.getBeanProvider(RefreshScope.class).ifAvailable(RefreshScope::refreshAll);
       // Creates the beans now, so that a bad value fails the refresh instead of later requests.

@@ -38,7 +38,7 @@ final class TrialBindings {
   /** The trials that only convert values, and run no setter. */
   static List<Runnable> conversions(ConfigurableApplicationContext context, Binder binder) {
     List<Runnable> trials = passing(context, name -> convert(context, binder, name));
-    trials.add(() -> LogLevels.check(context.getEnvironment()));
+    trials.add(LogLevels.trial(context.getEnvironment()));
     return trials;
   }
 
@@ -78,7 +78,7 @@ final class TrialBindings {
     @Override
     public <T> Bindable<T> onStart(
         ConfigurationPropertyName name, Bindable<T> target, BindContext context) {
-      if (context.getDepth() > 0 || BoundProperty.isContainer(target)) {
+      if (context.getDepth() > 0 || BindStep.isContainer(target)) {
         return target.withSuppliedValue(null);
       }
       return target.withBindRestrictions(Bindable.BindRestriction.NO_DIRECT_PROPERTY);
