@@ -2,6 +2,7 @@
 package dev.stele.client.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.client.Keys;
 import dev.stele.client.RetryBudget;
@@ -309,10 +310,8 @@ final class NearbyNodeTest {
     List.of(a, b, c).forEach(node -> node.usual = new Reply.Failure(tooManyConnections()));
     CompletableFuture<?> get = client.facts().get(Keys.raw("x/a"));
     pass(4);
-    assertThat(get)
-        .failsWithin(Duration.ZERO)
-        .withThrowableThat()
-        .withCauseInstanceOf(LimitExceededException.class);
+    assertThat(get).isDone();
+    assertThatThrownBy(get::join).hasCauseInstanceOf(LimitExceededException.class);
     assertThat(List.of(a, b, c)).allMatch(node -> node.calls(GetRequest.class) > 0);
   }
 
