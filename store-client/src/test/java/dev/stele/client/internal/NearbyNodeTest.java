@@ -289,9 +289,8 @@ final class NearbyNodeTest {
   }
 
   @Test
-  void aNewClientOfAFullNodeDiscoversTheOthers() {
+  void aNewClientWhoseWatchIsRefusedDiscoversTheOtherNodes() {
     client = cluster.client("c:1");
-    c.usual = new Reply.Failure(tooManyConnections());
     watch();
     for (int i = 0; i < 100 && a.watches.streams.isEmpty(); i++) {
       if (!c.watches.last().gone) {
@@ -300,9 +299,6 @@ final class NearbyNodeTest {
       cluster.time.advance(Duration.ofMillis(50));
     }
     assertThat(a.watches.streams).hasSize(1);
-
-    client = cluster.client("c:1");
-    get();
   }
 
   @Test

@@ -17,7 +17,6 @@ import static dev.stele.server.transport.call.Trait.VIA_RELAY;
 import static dev.stele.server.transport.call.Trait.WATCH;
 import static dev.stele.server.transport.call.Trait.WHEN_CORRUPT;
 import static dev.stele.server.transport.call.Trait.WHEN_DENIED;
-import static dev.stele.server.transport.call.Trait.WHEN_FULL;
 import static dev.stele.server.transport.call.UnaryCall.Access.READ;
 import static dev.stele.server.transport.call.UnaryCall.Access.WRITE;
 
@@ -232,7 +231,7 @@ final class GrpcServices implements AutoCloseable {
     return service(ClusterGrpc.getServiceDescriptor(), PROTECTED)
         .add(ClusterGrpc.getStatusMethod(), CLUSTER_READER, READ, cluster::status, WHEN_CORRUPT)
         // Clients would conclude from its response that a corrupt node is serving.
-        .add(ClusterGrpc.getHelloMethod(), KNOWN, READ, cluster::hello, WHEN_FULL)
+        .add(ClusterGrpc.getHelloMethod(), KNOWN, READ, cluster::hello)
         .add(
             ClusterGrpc.getWhoAmIMethod(),
             BY_REQUEST,

@@ -5,9 +5,7 @@ import static dev.stele.server.api.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.FactsGrpc;
-import dev.stele.proto.v1.HelloRequest;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
 import dev.stele.proto.v1.WatchProblem;
@@ -116,13 +114,6 @@ final class CallerLimitsTest {
     assertThat(refused.status().getDescription())
         .contains(
             ALICE + " has 1 connections, and 'limit connections 1' of stele-auth/grant/small");
-    assertThat(
-            ClusterGrpc.newBlockingStub(second)
-                .withDeadlineAfter(MAX_WAIT)
-                .hello(HelloRequest.getDefaultInstance())
-                .getHeader()
-                .getMember())
-        .isEqualTo("n1");
     write(first);
     write(connect("bob"));
     first.shutdownNow();

@@ -32,7 +32,6 @@ public final class NodeDiscovery {
   public static void start(RpcClient rpcClient, DiscoveredNodes nodes) {
     NodeDiscovery discovery = new NodeDiscovery(rpcClient, nodes);
     rpcClient.epochs().onOtherNodes(hash -> discovery.changed());
-    nodes.onNeeded(discovery::changed);
   }
 
   private void changed() {

@@ -53,8 +53,6 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   /** How often a request checks {@link RpcCall.Timing#isReady}. */
   private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  private static final long DISCOVERY_POLL_NANOS = 500_000_000;
-
   /** No refresh is sent while this many attempts are unanswered. */
   private static final int MAX_UNANSWERED = 4;
 
@@ -476,10 +474,6 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   private CallFailure atFullNode(EndpointConnection full, CallFailure failure, long now) {
     Endpoints endpoints = rpcClient.endpoints();
     endpoints.hasNoRoom(full, now);
-    if (endpoints.isDiscovering()
-        && !rpcCall.method().equals(RpcMethod.hello(Route.ANY).method())) {
-      return new CallFailure(failure.exception(), true, false, "", DISCOVERY_POLL_NANOS);
-    }
     return ++fullNodes < endpoints.reachableLike(full).size()
         ? CallFailure.elsewhere(failure.exception())
         : failure;

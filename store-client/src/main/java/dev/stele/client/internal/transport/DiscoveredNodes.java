@@ -15,7 +15,6 @@ public final class DiscoveredNodes {
   private final boolean discovery;
   private volatile List<String> addresses = List.of();
   private volatile @Nullable Leads leads;
-  private volatile Runnable lookUp = () -> {};
   private volatile boolean lookingUp;
   private volatile boolean lookedUp;
 
@@ -77,24 +76,12 @@ public final class DiscoveredNodes {
     }
   }
 
-  /** Sets what starts a lookup of the addresses. */
-  public void onNeeded(Runnable lookUp) {
-    this.lookUp = lookUp;
-  }
-
   public void lookupBegan() {
     lookingUp = true;
   }
 
   public void lookupEnded() {
     lookedUp = true;
-  }
-
-  /** Starts the first lookup, which otherwise waits for the first response. */
-  void needed() {
-    if (discovery && !lookedUp) {
-      lookUp.run();
-    }
   }
 
   boolean isFirstLookupPending() {

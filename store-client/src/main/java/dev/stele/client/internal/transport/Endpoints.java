@@ -159,10 +159,9 @@ public final class Endpoints {
     return nodes.isFirstLookupPending();
   }
 
-  /** Avoids a node that allows this caller no further connection, and looks for the others. */
+  /** Avoids a node that allows this caller no further connection. */
   public void hasNoRoom(EndpointConnection full, long nowNanos) {
     full.failedLastingly(nowNanos);
-    nodes.needed();
   }
 
   /**

@@ -21,7 +21,6 @@ import dev.stele.server.request.Source;
 import dev.stele.server.transport.Connection;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Refuses the callers that lack the {@link Role} of their method. Thread-safe. */
 public final class Authorization {
@@ -132,19 +131,15 @@ public final class Authorization {
       return Optional.empty();
     }
     Rights rights = rights(caller);
-    AtomicBoolean beyondGrant = new AtomicBoolean();
-    Optional<String> why =
-        connection.claim(
-            caller.name(),
-            has -> {
-              Optional<String> limit =
-                  accesses.beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has);
-              beyondGrant.set(limit.isPresent());
-              return limit.or(() -> beyondShare(connection, caller, rights, has));
-            });
-    return beyondGrant.get() && call.rpc().has(Trait.WHEN_FULL) ? Optional.empty() : why;
+    return connection.claim(
+        caller.name(),
+        has ->
+            accesses
+                .beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has)
+                .or(() -> beyondShare(connection, caller, rights, has)));
   }
 
+  /** Closes a connection beyond the caller's share, because it takes a slot even without calls. */
   private Optional<String> beyondShare(
       Connection connection, Principal caller, Rights rights, int has) {
     Optional<String> why =

@@ -22,8 +22,6 @@ public enum Trait implements Rpc.Option {
   WHEN_DENIED,
   /** It is served while the store is corrupt, or restored and still without its epoch. */
   WHEN_CORRUPT,
-  /** It names the other nodes, so it is served beyond a grant's limit on connections. */
-  WHEN_FULL,
   /** A relay may call it for itself. */
   BY_RELAY,
   /** A relay may forward it for its clients, unless it is a stream. */
