@@ -198,6 +198,7 @@ public class SteleEmbeddedAutoConfiguration {
         ConnectionStatus connection =
             SteleHealth.connection(beans.getBean(StoreClient.class), timeout);
         details.put("role", "CLIENT");
+        node.whyOnlyAClient().ifPresent(why -> details.put("reason", why));
         connection.problem().ifPresent(why -> details.put("problem", why));
         return new SteleHealth(connection.isConnected(), details);
       }

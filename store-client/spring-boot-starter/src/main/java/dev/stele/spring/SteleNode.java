@@ -49,6 +49,10 @@ public final class SteleNode implements AutoCloseable {
   /** After a node has run for this long, the backoff starts over. */
   private static final Duration STABLE = Duration.ofMinutes(1);
 
+  private static final String NOT_A_MEMBER =
+      "it is not a member of the cluster: its node was removed, or never added. To add it, start it"
+          + " with an empty data directory and run `stele cluster add`";
+
   private final String id;
   private final boolean restart;
   private final StoreConfig config;
@@ -77,6 +81,9 @@ public final class SteleNode implements AutoCloseable {
     // An application without a web server would exit while it runs no node.
     keeper.setDaemon(false);
     keeper.start();
+    Thread reporter = new Thread(this::warnIfNeverAdmitted, "stele-membership");
+    reporter.setDaemon(true);
+    reporter.start();
   }
 
   private void start() {
@@ -121,6 +128,13 @@ public final class SteleNode implements AutoCloseable {
     return runsNoNode()
         || (!config.cluster().join()
             && server().whyNotReady().orElse("").contains(NonMember.OBSTACLE));
+  }
+
+  /** Empty unless this instance is listed, and only a client nevertheless. */
+  Optional<String> whyOnlyAClient() {
+    return isListed() && isClientOnly()
+        ? Optional.of("this instance runs as a client, because " + NOT_A_MEMBER)
+        : Optional.empty();
   }
 
   private boolean runsNoNode() {
@@ -168,7 +182,7 @@ public final class SteleNode implements AutoCloseable {
     while (true) {
       try {
         if (runsNoNode()) {
-          warnIfRemoved();
+          warnIfListed();
           closed.await();
           return;
         }
@@ -196,14 +210,31 @@ public final class SteleNode implements AutoCloseable {
     }
   }
 
-  private void warnIfRemoved() {
+  /** A node without data learns from the leader that it is not a member, and keeps running. */
+  private void warnIfNeverAdmitted() {
+    try {
+      while (!closed.await(FIRST_PAUSE_MILLIS, TimeUnit.MILLISECONDS)
+          && !runsNoNode()
+          && server().whyNotReady().isPresent()) {
+        if (isClientOnly() && !runsNoNode()) {
+          warnIfListed();
+          return;
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void warnIfListed() {
     if (isListed()) {
       LOG.warn(
-          "instance {} is only a client of Stele, because its node was removed from the cluster.{}",
+          "instance {} is only a client of Stele, because {}.{}",
           id,
+          NOT_A_MEMBER,
           config.tls().cert().isEmpty()
               ? ""
-              : " The cluster denies that node's certificate, so stele.tls.* must name a client's");
+              : " The cluster denies a removed node's certificate, so stele.tls.* must then name a client's");
     }
   }
 

@@ -31,10 +31,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 
@@ -107,7 +110,8 @@ final class EmbeddedClusterIT {
   }
 
   @Test
-  void anUnlistedAndARemovedInstanceAreOnlyClients() throws Exception {
+  @ExtendWith(OutputCaptureExtension.class)
+  void anUnlistedAndARemovedInstanceAreOnlyClients(CapturedOutput output) throws Exception {
     start(3, TestPropertyValues.empty());
     assertIsOnlyAClient(3);
     assertThat(data.resolve("n3")).doesNotExist();
@@ -135,9 +139,22 @@ final class EmbeddedClusterIT {
 
     instances.get(2).close();
     Files.move(data.resolve("n2"), data.resolve("lost"));
+    int logged = output.length();
     start(2, TestPropertyValues.empty());
     await().atMost(TIMEOUT).until(node(2)::isClientOnly);
     assertIsOnlyAClient(2);
+    assertThat(health(2).getDetails().get("reason"))
+        .asString()
+        .contains("not a member", "stele cluster add");
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(output.toString().substring(logged).lines())
+                    .filteredOn(line -> line.contains("n2 is only a client"))
+                    .singleElement()
+                    .asString()
+                    .contains("WARN", "not a member", "stele cluster add"));
 
     var add = new Membership.Add(node(2).config().address(), false);
     await()
