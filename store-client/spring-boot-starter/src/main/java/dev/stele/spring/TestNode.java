@@ -31,8 +31,8 @@ import org.springframework.util.FileSystemUtils;
 /**
  * Starts the embedded node of a Spring test's context: alone, and on a temporary directory. So it
  * meets neither the application's real cluster nor the nodes of other cached contexts. What the
- * test sets itself still applies, and so does what its files set, unless another context has that
- * port or directory.
+ * test sets itself still applies, and so does what its resources set, unless another context has
+ * that port or directory.
  */
 final class TestNode {
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
@@ -64,20 +64,47 @@ final class TestNode {
   static boolean isWanted(ConfigurableEnvironment environment) {
     return environment.getPropertySources().contains(TEST_MARKER)
         && TestProperties.allowsIsolation(environment)
-        && !settings(TestProperties.declared(environment)).containsKey(NODES)
-        && (!settings(TestProperties.own(environment)).containsKey(NODES)
-            || isAlone(settings(Binder.get(environment))));
+        && !inEffect(TestProperties.declared(environment), environment).containsKey(NODES)
+        && !listsCluster(environment);
+  }
+
+  /**
+   * Whether the test's resources list a cluster, and neither it nor their directory is overridden.
+   */
+  private static boolean listsCluster(ConfigurableEnvironment environment) {
+    Binder binder = TestProperties.own(environment);
+    Map<String, String> own = inEffect(binder, environment);
+    return own.containsKey(NODES)
+        && !isAlone(own)
+        && own.containsKey(DATA_DIR) == settings(binder).containsKey(DATA_DIR);
   }
 
   /** Whether the test connects elsewhere. A file that names the node follows it to other ports. */
   static boolean hasOwnEndpoints(ConfigurableEnvironment environment) {
-    Bindable<List<String>> list = Bindable.listOf(String.class);
-    Map<String, String> values = withId(settings(Binder.get(environment)));
-    NodeSettings.putOwnAddresses(values);
-    String port = values.getOrDefault("api.listen", ":7400").replaceFirst(".*:", ":");
-    return TestProperties.declared(environment).bind("stele.endpoints", list).isBound()
-        || TestProperties.own(environment).bind("stele.endpoints", list).orElse(List.of()).stream()
-            .anyMatch(endpoint -> !endpoint.endsWith(port));
+    String property = "stele.endpoints";
+    Map<String, String> values = settings(Binder.get(environment));
+    Map<String, String> intended = new HashMap<>(values);
+    intended.putAll(settings(TestProperties.own(environment)));
+    List<String> node = Stream.of(values, intended).flatMap(TestNode::apiAddresses).toList();
+    return TestProperties.declared(environment)
+            .bind(property, Bindable.listOf(String.class))
+            .isBound()
+        || TestProperties.ownValues(property, environment).orElse(List.of()).stream()
+            .anyMatch(endpoint -> !node.contains(canonical(endpoint)));
+  }
+
+  /** Where the node listens, and where the list says that it is. */
+  private static Stream<String> apiAddresses(Map<String, String> values) {
+    Map<String, String> listed = withId(new HashMap<>(values));
+    listed.remove("api.listen");
+    NodeSettings.putOwnAddresses(listed);
+    String address = listed.getOrDefault("api.listen", "127.0.0.1:7400");
+    return Stream.of(canonical(values.getOrDefault("api.listen", address)), canonical(address));
+  }
+
+  private static String canonical(String address) {
+    return address.replaceFirst(
+        "(?i)^(\\w+:/+)?(localhost|0\\.0\\.0\\.0|\\[[0:]+1?]|127\\.0\\.0\\.1):", "127.0.0.1:");
   }
 
   /** Whether the client's certificates and token are for a cluster that this test does not use. */
@@ -85,12 +112,19 @@ final class TestNode {
     return isWanted(environment)
         && !isLocal(environment)
         && !hasOwnEndpoints(environment)
-        && !settings(TestProperties.own(environment)).containsKey("tls.mode");
+        && !inEffect(TestProperties.own(environment), environment).containsKey("tls.mode");
   }
 
   private static Map<String, String> settings(Binder binder) {
     return NodeSettings.given(
         binder.bindOrCreate("stele.embedded", SteleEmbeddedProperties.class), binder);
+  }
+
+  /** The test's settings, without those that a variable or another file overrides. */
+  private static Map<String, String> inEffect(Binder test, ConfigurableEnvironment environment) {
+    Map<String, String> own = settings(test);
+    own.entrySet().retainAll(settings(Binder.get(environment)).entrySet());
+    return own;
   }
 
   private static boolean isAlone(Map<String, String> values) {
@@ -130,7 +164,7 @@ final class TestNode {
 
   /** The settings, without those of the application that no test can use. */
   private static Map<String, String> usable(ConfigurableEnvironment environment) {
-    Map<String, String> own = settings(TestProperties.own(environment));
+    Map<String, String> own = inEffect(TestProperties.own(environment), environment);
     Map<String, String> values = settings(Binder.get(environment));
     values.entrySet().removeIf(it -> !own.containsKey(it.getKey()) && isUnusable(it));
     return values;
@@ -150,7 +184,7 @@ final class TestNode {
   }
 
   static SteleNode start(SteleEmbeddedProperties properties, ConfigurableEnvironment environment) {
-    Map<String, String> own = settings(TestProperties.own(environment));
+    Map<String, String> own = inEffect(TestProperties.own(environment), environment);
     Map<String, String> values = usable(environment);
     if (!values.containsKey(KINDS) && settings(Binder.get(environment)).containsKey(KINDS)) {
       LOG.warn("this test's Stele node lacks the kinds of {}: there is no such file", KINDS);
@@ -176,7 +210,7 @@ final class TestNode {
           throw e;
         }
         LOG.info("this test's Stele node tries other ports: {}", e.getMessage());
-        own = settings(TestProperties.declared(environment));
+        own = inEffect(TestProperties.declared(environment), environment);
       }
     }
   }

@@ -188,20 +188,68 @@ final class TestIsolationIT {
     assertThat(cache).hasContent(cachedByApplication);
   }
 
-  @ParameterizedTest
-  @ValueSource(
-      strings = {"main/application-test.properties", "test-classes/application.properties"})
-  void theTestsFilesApplyUntilTwoContextsCollide(String file) throws Exception {
+  @Test
+  void theTestsResourcesApplyUntilTwoContextsCollide() throws Exception {
     write(
-        file,
+        "test-classes/application.properties",
         "stele.embedded.data-dir=" + data.resolve("own"),
         "stele.embedded.nodes=n0=127.0.0.1:" + port + "/127.0.0.1:" + (port + 1),
-        "stele.endpoints=127.0.0.1:" + port);
+        "stele.endpoints=localhost:" + port);
     ApplicationContext first = load(WithProfile.class);
     assertThat(config(first).node().dataDir()).isEqualTo(data.resolve("own"));
     assertThat(config(first).api().listen().port()).isEqualTo(port);
     assertHasItsOwnStore(first);
     assertHasItsOwnStore(load(OtherWithProfile.class));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"config/application.properties", "config/application-test.properties"})
+  void neitherAnOverrideNorAProfileCountsAsTheTests(String file) throws Exception {
+    write(
+        "test-classes/application.properties",
+        "stele.embedded.data-dir=" + data.resolve("own"),
+        "stele.embedded.nodes=n0=127.0.0.1:" + port + "/127.0.0.1:" + (port + 1),
+        "stele.endpoints=127.0.0.1:" + port,
+        "stele.config.cache-file=" + data.resolve("own-cache"));
+    String peer = "127.0.0.1:" + (port + 2);
+    write(
+        file,
+        "stele.embedded.data-dir=" + data.resolve("real"),
+        "stele.embedded.nodes=n0=127.0.0.1:"
+            + port
+            + "/127.0.0.1:"
+            + (port + 1)
+            + ",n1="
+            + peer
+            + "/"
+            + peer,
+        "stele.endpoints=" + peer,
+        "stele.config.cache-file=" + data.resolve("real-cache"));
+    System.setProperty("isolation.files", data + "/test-classes/,file:" + data + "/config");
+
+    ApplicationContext context = load(WithProfile.class);
+    assertThat(data.resolve("real")).doesNotExist();
+    assertThat(config(context).cluster().nodes()).hasSizeLessThan(2);
+    assertThat(context.getEnvironment().getProperty("stele.config.cache-file")).isEmpty();
+    assertHasItsOwnStore(context);
+  }
+
+  @Test
+  void aProfilesLocalNodeKeepsItsPortButNotItsDirectory() throws Exception {
+    write(
+        "main/application-test.properties",
+        "stele.embedded.data-dir=" + data.resolve("real"),
+        "stele.embedded.nodes=n0=127.0.0.1:" + (port + 1) + "/127.0.0.1:" + port,
+        "stele.embedded.settings.http.listen=127.0.0.1:0");
+    assertThat(config(load(WithProfile.class)).api().listen().port()).isEqualTo(port + 1);
+    assertThat(data.resolve("real")).doesNotExist();
+  }
+
+  @Test
+  void theNodesPortOnAnotherHostIsAnotherServer() throws Exception {
+    write("test-classes/application.properties", "stele.endpoints=127.0.0.2:" + port);
+    assertThat(load(WithProfile.class).getEnvironment().getProperty("stele.endpoints"))
+        .isEqualTo("127.0.0.2:" + port);
   }
 
   @ParameterizedTest

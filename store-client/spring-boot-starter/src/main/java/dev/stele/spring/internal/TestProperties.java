@@ -3,7 +3,7 @@ package dev.stele.spring.internal;
 
 import java.io.IOException;
 import java.util.List;
-import java.util.Set;
+import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.springframework.boot.context.properties.bind.Bindable;
@@ -13,7 +13,6 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.env.OriginTrackedMapPropertySource;
 import org.springframework.boot.origin.TextResourceOrigin;
 import org.springframework.core.env.ConfigurableEnvironment;
-import org.springframework.core.env.Profiles;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
 
@@ -30,7 +29,16 @@ public final class TestProperties {
 
   /** False if the test opts out of isolation, or sets {@code property} itself. */
   public static boolean mayReplace(String property, ConfigurableEnvironment environment) {
-    return allowsIsolation(environment) && !own(environment).bind(property, String.class).isBound();
+    return allowsIsolation(environment) && ownValues(property, environment).isEmpty();
+  }
+
+  /** Empty unless the test sets {@code property}, and nothing overrides it with another value. */
+  public static Optional<List<String>> ownValues(
+      String property, ConfigurableEnvironment environment) {
+    Bindable<List<String>> list = Bindable.listOf(String.class);
+    Binder all = declaredOr(source -> true, environment);
+    return Optional.ofNullable(own(environment).bind(property, list).orElse(null))
+        .filter(values -> values.equals(all.bind(property, list).orElse(null)));
   }
 
   public static boolean allowsIsolation(ConfigurableEnvironment environment) {
@@ -42,14 +50,9 @@ public final class TestProperties {
     return declaredOr(source -> false, environment);
   }
 
-  /** Also from the test's resources, and from the profiles that it activates. */
+  /** Also from the test's resources, which a variable or another file can override. */
   public static Binder own(ConfigurableEnvironment environment) {
-    Set<String> profiles =
-        declaredOr(source -> TEST_OUTPUT.matcher(url(source)).find(), environment)
-            .bind("spring.profiles.active", Bindable.setOf(String.class))
-            .orElse(Set.of());
-    return declaredOr(
-        source -> TEST_OUTPUT.matcher(url(source)).find() || isFor(profiles, source), environment);
+    return declaredOr(source -> TEST_OUTPUT.matcher(url(source)).find(), environment);
   }
 
   private static Binder declaredOr(
@@ -67,20 +70,6 @@ public final class TestProperties {
     return new Binder(
         ConfigurationPropertySources.from(own),
         new PropertySourcesPlaceholdersResolver(environment));
-  }
-
-  private static boolean isFor(Set<String> profiles, PropertySource<?> source) {
-    String url = url(source);
-    if (url.isEmpty()) {
-      return false;
-    }
-    String stem = url.replaceFirst("\\.\\w+$", "");
-    return profiles.stream().anyMatch(profile -> stem.endsWith("-" + profile))
-        || new Binder(ConfigurationPropertySources.from(source))
-            .bind("spring.config.activate.on-profile", String[].class)
-            .map(Profiles::of)
-            .map(section -> section.matches(profiles::contains) && !section.matches(it -> false))
-            .orElse(false);
   }
 
   /** Empty unless the source is a file. */
