@@ -40,11 +40,17 @@ import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.AbstractBindHandler;
+import org.springframework.boot.context.properties.bind.BindContext;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.PropertySource;
 
 /** What a change of a document does to beans that are in use. */
 final class ConfigRebindIT {
@@ -317,6 +323,65 @@ final class ConfigRebindIT {
     }
   }
 
+  /** Setters that derive state from their argument. */
+  static class Connection {
+    @Nullable String token;
+    String header = "";
+    @Nullable String url;
+    boolean open;
+    @Nullable Range range;
+    int limit;
+
+    public void setToken(@Nullable String token) {
+      this.token = token;
+      header = "Bearer " + token;
+    }
+
+    public void setUrl(String url) {
+      open = false;
+      this.url = url.trim();
+      open = true;
+    }
+
+    public @Nullable Range getRange() {
+      return range;
+    }
+
+    public void setRange(@Nullable Range range) {
+      this.range = range;
+    }
+
+    public void setLimit(int limit) {
+      this.limit = limit;
+    }
+  }
+
+  @Import(ConfigImportIT.Application.class)
+  static class AdvisedApplication {
+    @Bean
+    @ConfigurationProperties("connection")
+    Connection connection() {
+      Connection connection = new Connection();
+      connection.open = true;
+      return connection;
+    }
+
+    @Bean
+    static ConfigurationPropertiesBindHandlerAdvisor unlimited() {
+      return parent ->
+          new AbstractBindHandler(parent) {
+            @Override
+            public Object onFailure(
+                ConfigurationPropertyName name, Bindable<?> target, BindContext bind, Exception e)
+                throws Exception {
+              return name.toString().equals("connection.limit")
+                  ? Integer.MAX_VALUE
+                  : super.onFailure(name, target, bind, e);
+            }
+          };
+    }
+  }
+
   static class Range {
     private int min;
     private int max = 10;
@@ -465,6 +530,33 @@ final class ConfigRebindIT {
         .anyMatch(it -> it.endsWith("restart: [left.rows, unusual.password, unusual.region]"));
     accept(all + "unusual.password: next");
     assertThat(health(app)).doesNotContain("keptUntilRestart");
+  }
+
+  @Test
+  void derivedStateOtherSourcesAndAdvisorsSurviveAChange() {
+    put(name, "connection: {token: t, url: u, limit: 1}");
+    app =
+        CloudApplications.of(AdvisedApplication.class, cluster)
+            .run("--spring.config.import=stele:" + name);
+    app.getEnvironment()
+        .getPropertySources()
+        .addLast(
+            new PropertySource<Object>("without names") {
+              @Override
+              public @Nullable Object getProperty(String key) {
+                return key.equals("connection.range.min") ? "3" : null;
+              }
+            });
+    Connection bean = app.getBean(Connection.class);
+    accept("connection: {token: t, url: u, limit: unlimited}");
+    assertThat(bean.limit).isEqualTo(Integer.MAX_VALUE);
+    Range range = bean.range;
+    assertThat(range).hasToString("3..10");
+    accept("");
+    assertThat(bean.range).isSameAs(range);
+    assertThat(bean.header).isEqualTo("Bearer t");
+    assertThat(bean.open).isTrue();
+    assertThat(health(app)).contains("keptUntilRestart=[connection.token, connection.url]");
   }
 
   @Test

@@ -41,6 +41,9 @@ final class BindStep {
   /** For a map, the supplied keys, each with the value that it replaces. */
   final Map<Object, Optional<Object>> entries = new HashMap<>();
 
+  /** The values that were bound below this name. A source that lists no names may have them. */
+  final List<ConfigurationPropertyName> leaves = new ArrayList<>();
+
   private boolean called;
   private @Nullable Object instance;
 

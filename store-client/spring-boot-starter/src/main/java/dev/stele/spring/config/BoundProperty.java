@@ -4,9 +4,12 @@ package dev.stele.spring.config;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.net.URL;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -17,6 +20,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.core.CollectionFactory;
 import org.springframework.util.ReflectionUtils;
 
@@ -30,11 +34,16 @@ final class BoundProperty {
   /** Whether the bean has a value that is no longer supplied. */
   volatile boolean kept;
 
+  /** The {@link BindStep#leaves} of the last binding. */
+  volatile List<ConfigurationPropertyName> leaves = List.of();
+
   private final @Nullable Object owner;
   private final @Nullable Method setter;
   private final @Nullable Field field;
   private final @Nullable Object original;
   private final @Nullable List<Object> elements;
+  private final Map<Field, @Nullable Object> otherFields = new HashMap<>();
+  private boolean derivesState;
   private boolean doubtful;
   private boolean changedInPlace;
 
@@ -52,6 +61,15 @@ final class BoundProperty {
     } else {
       elements = null;
     }
+    if (owner != null && field != null && original == null) {
+      ReflectionUtils.doWithFields(
+          owner.getClass(),
+          other -> otherFields.put(other, other.get(owner)),
+          other ->
+              !other.equals(field)
+                  && !Modifier.isStatic(other.getModifiers())
+                  && other.trySetAccessible());
+    }
   }
 
   /** A nested bean that stays in place needs no reset, apart from its properties. */
@@ -63,12 +81,24 @@ final class BoundProperty {
 
   /** A field that does not follow the setter is not the property's. */
   void afterSetter(Object bound) {
-    doubtful = field != null && !step.mergesMap() && isDefault(value()) && !isDefault(bound);
+    // A new start never passes null to the setter, so what it would derive from null is wrong.
+    derivesState |= otherFields.entrySet().stream().anyMatch(this::hasChanged);
+    otherFields.clear();
+    doubtful =
+        derivesState
+            || (field != null && !step.mergesMap() && isDefault(value()) && !isDefault(bound));
     changedInPlace |=
         (step.mergesMap() && original instanceof Map<?, ?> map)
             ? step.entries.entrySet().stream()
                 .anyMatch(it -> !Objects.equals(map.get(it.getKey()), it.getValue().orElse(null)))
             : elements != null && !isDefault(original);
+  }
+
+  private boolean hasChanged(Map.Entry<Field, @Nullable Object> before) {
+    Object now = ReflectionUtils.getField(before.getKey(), owner);
+    return before.getKey().getType().isPrimitive()
+        ? !Objects.equals(now, before.getValue())
+        : now != before.getValue();
   }
 
   /** Whether a reset of one property would also change the other. */
@@ -107,7 +137,12 @@ final class BoundProperty {
       try {
         set(elements == null ? original : copyOfDefault(elements));
       } catch (RuntimeException rejected) {
-        store(before);
+        // It may have closed something first.
+        try {
+          set(before);
+        } finally {
+          store(before);
+        }
         throw rejected;
       }
       refill();
@@ -176,6 +211,15 @@ final class BoundProperty {
   }
 
   private static boolean same(@Nullable Object a, @Nullable Object b) {
+    if (a instanceof URL && b instanceof URL) {
+      // URL.equals would resolve the hosts.
+      return a.toString().equals(b.toString());
+    }
+    if (a instanceof HashSet<?> set
+        && !(a instanceof LinkedHashSet)
+        && b instanceof Collection<?> other) {
+      return set.size() == other.size() && set.containsAll(other);
+    }
     return (a instanceof Collection<?> first && b instanceof Collection<?> second)
         ? Objects.deepEquals(first.toArray(), second.toArray())
         : Objects.deepEquals(a, b);

@@ -93,6 +93,15 @@ final class PropertyDefaults
     return false;
   }
 
+  private static boolean hasValue(ConfigurationPropertyName name, BindContext binding) {
+    for (ConfigurationPropertySource source : binding.getSources()) {
+      if (source.getConfigurationProperty(name) != null) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** One binding of one bean. */
   private final class Binding extends AbstractBindHandler {
     /** The steps in progress, by depth. */
@@ -150,7 +159,8 @@ final class PropertyDefaults
       List<BoundProperty> bound = new ArrayList<>(bean.bound.values());
       Collections.reverse(bound);
       for (BoundProperty property : bound) {
-        if (!isSupplied(property.step.name, binding)) {
+        if (!isSupplied(property.step.name, binding)
+            && property.leaves.stream().noneMatch(leaf -> hasValue(leaf, binding))) {
           reset(bean, property, Set.of());
         } else if (property.step.mergesMap()) {
           reset(bean, property, suppliedKeys(property.step, binding));
@@ -192,6 +202,9 @@ final class PropertyDefaults
         throws Exception {
       checkSetter();
       BindStep step = steps.remove(binding.getDepth());
+      if (bean != null && result != null && hasValue(name, binding)) {
+        steps.values().forEach(above -> above.leaves.add(name));
+      }
       if (bean != null && step != null) {
         BoundProperty known = bean.bound.get(name);
         if (result != null) {
@@ -219,6 +232,7 @@ final class PropertyDefaults
       if (known != null || property.needsReset(result)) {
         owner.bound.put(step.name, property);
         step.entries.forEach(property.step.entries::putIfAbsent);
+        property.leaves = List.copyOf(step.leaves);
         property.kept &= step.mergesMap();
         afterSetter = () -> property.afterSetter(result);
       }

@@ -10,6 +10,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBean;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBindingPostProcessor;
 import org.springframework.boot.context.properties.ConstructorBound;
 import org.springframework.boot.context.properties.bind.BindContext;
@@ -37,7 +38,12 @@ final class TrialBindings {
 
   /** The trials that only convert values, and run no setter. */
   static List<Runnable> conversions(ConfigurableApplicationContext context, Binder binder) {
-    List<Runnable> trials = passing(context, name -> convert(context, binder, name));
+    // Another advisor may accept what the plain binder rejects. Rebinding then decides.
+    boolean isAdvised =
+        context.getBeanProvider(ConfigurationPropertiesBindHandlerAdvisor.class).stream()
+            .anyMatch(advisor -> !(advisor instanceof PropertyDefaults));
+    List<Runnable> trials =
+        isAdvised ? new ArrayList<>() : passing(context, name -> convert(context, binder, name));
     trials.add(LogLevels.trial(context.getEnvironment()));
     return trials;
   }
