@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.net;
 
+import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.tls.TlsContext;
@@ -40,6 +41,7 @@ public final class PeerChannels implements AutoCloseable {
 
   private static final int IDLE_SECONDS = 5;
   private static final int CLOSE_SECONDS = 2;
+  private static final int PLAINTEXT_IDLE_SECONDS = 10;
 
   private final EventLoopGroup loops;
   private final boolean ownsLoops;
@@ -70,6 +72,17 @@ public final class PeerChannels implements AutoCloseable {
   /** A channel to {@code node}. With TLS, the peer must present that node's certificate. */
   public NettyChannelBuilder to(NodeAddress node, Optional<TlsContext> tls) {
     return builder(node, tls, own -> own.node(node.id()));
+  }
+
+  /**
+   * The same for a channel that is kept. It closes an idle connection that TLS may have replaced,
+   * because operators wait until no plaintext one is left.
+   */
+  public NettyChannelBuilder to(NodeAddress node, Optional<TlsContext> tls, NodeTls.Mode mode) {
+    NettyChannelBuilder channel = to(node, tls);
+    return tls.isEmpty() && mode == NodeTls.Mode.ALLOW
+        ? channel.idleTimeout(PLAINTEXT_IDLE_SECONDS, TimeUnit.SECONDS)
+        : channel;
   }
 
   /** A relay's channel to {@code address}, where any node of the cluster may respond. */

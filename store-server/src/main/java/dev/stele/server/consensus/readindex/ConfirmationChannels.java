@@ -323,7 +323,7 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
       lastReconnectNanos = new AtomicLong(ticker.nanos() - RECONNECT_NANOS);
       channel =
           channels
-              .to(node, tls.to(node.api()))
+              .to(node, tls.to(node.api()), tls.mode())
               .disableRetry()
               .keepAliveTime(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)
               .keepAliveTimeout(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)

@@ -90,9 +90,6 @@ public final class PeerClient implements AutoCloseable {
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
 
-  /** Closes a connection that TLS has replaced. Operators wait until no plaintext one is left. */
-  private static final Duration PLAINTEXT_IDLE = Duration.ofSeconds(10);
-
   /** A channel that is not connected, and was not asked to connect for this long, is closed. */
   private static final Duration UNUSED = Duration.ofMinutes(10);
 
@@ -208,12 +205,9 @@ public final class PeerClient implements AutoCloseable {
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
     ManagedChannelBuilder<?> channel =
         channels
-            .to(node, encryption)
+            .to(node, encryption, tls.mode())
             .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
             .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-    if (encryption.isEmpty() && tls.mode() == NodeTls.Mode.ALLOW) {
-      channel.idleTimeout(PLAINTEXT_IDLE.toMillis(), TimeUnit.MILLISECONDS);
-    }
     return new Connection(
         channel.build(),
         generation,
