@@ -24,6 +24,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.WebApplicationType;
@@ -36,6 +37,7 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.cloud.autoconfigure.ConfigurationPropertiesRebinderAutoConfiguration;
 import org.springframework.cloud.autoconfigure.RefreshAutoConfiguration;
 import org.springframework.cloud.context.config.annotation.RefreshScope;
+import org.springframework.cloud.context.properties.ConfigurationPropertiesRebinder;
 import org.springframework.cloud.context.refresh.ContextRefresher;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -319,7 +321,10 @@ final class ConfigComparison {
     @ConfigurationProperties("shop")
     Shop shop() {
       Shop shop = new Shop();
-      shop.title = "from the factory method";
+      // Recent versions of Spring Cloud lose such a value at every refresh, also with files.
+      if (!CLOUD || !Cloud.resetsBeans()) {
+        shop.title = "from the factory method";
+      }
       return shop;
     }
   }
@@ -329,6 +334,11 @@ final class ConfigComparison {
     ConfigurationPropertiesRebinderAutoConfiguration.class
   })
   static class Cloud {
+    static boolean resetsBeans() {
+      return Stream.of(ConfigurationPropertiesRebinder.class.getDeclaredMethods())
+          .anyMatch(method -> method.getName().equals("resetBeanToDefaults"));
+    }
+
     @Bean
     @RefreshScope
     IntSupplier limit(@Value("${limit:0}") int limit) {

@@ -11,6 +11,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
+import org.springframework.cloud.context.properties.ConfigurationPropertiesRebinder;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -37,7 +38,7 @@ public class SteleConfigAutoConfiguration {
 
   @Bean
   static PropertyDefaults stelePropertyDefaults(ConfigurableApplicationContext context) {
-    return new PropertyDefaults(context, hasCloud(context));
+    return new PropertyDefaults(context, hasCloud(context) && !CloudBeans.cloudResetsBeans());
   }
 
   @Bean
@@ -71,6 +72,15 @@ public class SteleConfigAutoConfiguration {
       this.levels =
           new LogLevels(
               context.getEnvironment(), LoggingSystem.get(LoggingSystem.class.getClassLoader()));
+    }
+
+    /**
+     * Recent versions of Spring Cloud copy a freshly bound instance into the bean before they
+     * rebind it. {@link PropertyDefaults} would take those values for the defaults.
+     */
+    static boolean cloudResetsBeans() {
+      return Stream.of(ConfigurationPropertiesRebinder.class.getDeclaredMethods())
+          .anyMatch(method -> method.getName().equals("resetBeanToDefaults"));
     }
 
     @Override
