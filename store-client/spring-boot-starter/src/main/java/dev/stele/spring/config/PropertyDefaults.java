@@ -127,7 +127,7 @@ final class PropertyDefaults
       }
       steps.remove(depth);
       BindStep parent = steps.get(depth - 1);
-      // The binder creates the parts of a list, map or write-only bean anew, so they need no reset.
+      // The binder recreates the parts of a list, map or write-only bean, so they need no reset.
       boolean lasts = parent != null && parent.hasGetter() && !BindStep.isContainer(parent.target);
       if (bean == null || (depth > 0 && !lasts)) {
         return super.onStart(name, target, binding);
