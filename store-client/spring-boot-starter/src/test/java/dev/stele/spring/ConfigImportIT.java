@@ -271,6 +271,14 @@ final class ConfigImportIT {
   }
 
   @Test
+  void elementsThatACommaSeparatedListHidesAreNoDifference() {
+    put("lists.properties", "host-names[0]=a\n#---\nhostNames=b,c");
+    try (var app = run("stele:lists.properties")) {
+      assertThat(health(app)).contains("lists.properties").doesNotContain("differsFromSpringOrder");
+    }
+  }
+
+  @Test
   void aGroupIsOptionalAsAWholeOnlyInSpringsOrder() {
     String group = "optional:stele:first;stele:second";
     assertThatThrownBy(() -> run(group)).hasMessageContaining("config/second does not exist");

@@ -56,7 +56,7 @@ final class OrderDifference {
     Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names = names(now, then);
     names.forEach(
         (name, elements) -> {
-          if (!now.value(elements).equals(then.value(elements))) {
+          if (!now.value(name, elements).equals(then.value(name, elements))) {
             different.add(name.toString());
           }
         });
@@ -109,9 +109,15 @@ final class OrderDifference {
                       : Stream.empty());
     }
 
-    Map<ConfigurationPropertyName, String> value(Set<ConfigurationPropertyName> elements) {
+    Map<ConfigurationPropertyName, String> value(
+        ConfigurationPropertyName name, Set<ConfigurationPropertyName> elements) {
       Map<ConfigurationPropertyName, String> values = new HashMap<>();
       for (int i = 0; i < adapted.size() && values.isEmpty(); i++) {
+        // The binder prefers a comma-separated list to the indexed elements of the same source.
+        ConfigurationProperty whole = adapted.get(i).getConfigurationProperty(name);
+        if (whole != null) {
+          return Map.of(name, resolved(whole.getValue().toString()));
+        }
         for (ConfigurationPropertyName element : elements) {
           ConfigurationProperty found = adapted.get(i).getConfigurationProperty(element);
           if (found != null) {
