@@ -69,6 +69,26 @@ public record Damage(Kind kind, String cause) {
               + " volume is mounted, or run `stele cluster rejoin` on this directory. If the node"
               + " now runs at another address, stop this process");
 
+  static final Damage COPY =
+      new Damage(
+          Kind.OBSOLETE,
+          "this data is obsolete: it is a copy, and the same node runs at the address that the"
+              + " cluster has for it. Stop this process. To move a node, stop it before you copy its"
+              + " directory (docs/operations/change-the-cluster.md#cloned-and-reverted-nodes)");
+
+  /** This node has led beside the cluster of {@code peer}, at least up to entry {@code index}. */
+  static Damage rival(String peer, long index) {
+    return new Damage(
+        Kind.AHEAD,
+        "this node has committed entry "
+            + index
+            + " as a second leader, beside the cluster of "
+            + peer
+            + ": a node was started from an earlier copy of its data. Keep this node's directory,"
+            + " which may have acknowledged writes that the cluster lacks"
+            + " (docs/operations/change-the-cluster.md#cloned-and-reverted-nodes)");
+  }
+
   static Damage secondCluster(String caller) {
     return new Damage(
         Kind.SECOND_CLUSTER,

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lifecycle;
+
+import dev.stele.server.lifecycle.Testimony.Found;
+import dev.stele.server.port.LogPosition;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.LongUnaryOperator;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * What a process has learned from its peers about whether it is the member that they know, and what
+ * follows for elections (decision 102). A clone or a reverted disk has a member's id, so only the
+ * peers can tell.
+ *
+ * @param hasAsked whether each peer has had its chance to answer since the process started
+ * @param isReached whether a peer has reached this process at the member's recorded address
+ * @param acknowledged the last committed entry that a peer remembers this member storing. It is
+ *     saved while the log lacks it
+ * @param heard by node id
+ */
+public record Evidence(
+    boolean hasAsked, boolean isReached, LogPosition acknowledged, SortedMap<String, Heard> heard) {
+
+  /** A leader gives way once a quorum has failed to reach it for this long. */
+  public static final long UNREACHABLE_MILLIS = 6_000;
+
+  /**
+   * A peer's latest testimony.
+   *
+   * @param committed the last entry that it has called committed, unless it has since lost that
+   * @param missedMillis for how long it has found nobody at this node's address
+   */
+  public record Heard(Testimony testimony, LogPosition committed, long missedMillis) {
+    private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0);
+
+    private Heard then(Testimony next, long elapsedMillis) {
+      // A peer forgets its commit index when it restarts.
+      boolean isKept = next.last().map(last -> reaches(last, committed)).orElse(true);
+      // An only voter may be a reverted first member, whose entries no other voter has.
+      LogPosition stated = next.voters() == 1 ? LogPosition.NONE : next.committed();
+      boolean missesAgain = next.found() == Found.NOBODY && testimony.found() == Found.NOBODY;
+      // One pause of this process must not suffice.
+      long missed = missedMillis + Math.min(elapsedMillis, UNREACHABLE_MILLIS / 2);
+      return new Heard(
+          next,
+          isKept ? later(committed, stated) : stated,
+          missesAgain ? Math.min(missed, UNREACHABLE_MILLIS) : 0);
+    }
+  }
+
+  /**
+   * This node's Raft, sampled after the answers arrived.
+   *
+   * @param voters the ids of both halves of its latest configuration
+   * @param last of its log or snapshot
+   * @param termAt the term of the entry at an index; 0 if the log does not have it
+   */
+  public record Own(
+      String id, List<String> voters, boolean leads, LogPosition last, LongUnaryOperator termAt) {
+    Stream<String> otherVoters() {
+      return voters.stream().filter(voter -> !voter.equals(id));
+    }
+  }
+
+  /** For a process that has just started. */
+  public static Evidence initial(LogPosition saved) {
+    return new Evidence(false, false, saved, Collections.emptySortedMap());
+  }
+
+  /**
+   * A question to {@code peer} has ended, with {@link Testimony#SILENCE} if it failed.
+   *
+   * @param elapsedMillis since the previous one ended
+   */
+  public Evidence answered(Own own, String peer, Testimony testimony, long elapsedMillis) {
+    Evidence next =
+        new Evidence(
+            hasAsked,
+            isReached || testimony.found() == Found.SELF || testimony.found() == Found.UNCHECKED,
+            later(acknowledged, testimony.acknowledged()),
+            with(peer, heard.getOrDefault(peer, Heard.NOTHING).then(testimony, elapsedMillis)));
+    return next.isUnreachable(own)
+        ? new Evidence(hasAsked, false, next.acknowledged, next.heard)
+        : next;
+  }
+
+  /** The first question to each peer has ended, or has had enough time. */
+  public Evidence asked() {
+    return new Evidence(true, isReached, acknowledged, heard);
+  }
+
+  /** A peer's Raft request has arrived, so the recorded address leads to this process. */
+  public Evidence called() {
+    return new Evidence(hasAsked, true, acknowledged, heard);
+  }
+
+  /**
+   * A leader has sent its commit indexes. Its word spares a process the wait for the other peers.
+   *
+   * @param committed the leader's own index
+   * @param remembered the index that it knows this member to have committed
+   */
+  public Evidence followed(String leader, long committed, long remembered) {
+    Heard before = heard.getOrDefault(leader, Heard.NOTHING);
+    LogPosition known = later(before.committed(), new LogPosition(0, committed));
+    return new Evidence(
+        true,
+        true,
+        // This node could never catch up with more than the leader has.
+        later(acknowledged, new LogPosition(0, Math.min(committed, remembered))),
+        hasAsked ? heard : with(leader, new Heard(before.testimony(), known, 0)));
+  }
+
+  /** Forgets the peers that are no longer members. */
+  public Evidence among(Set<String> members) {
+    SortedMap<String, Heard> kept = new TreeMap<>(heard);
+    kept.keySet().retainAll(members);
+    return new Evidence(hasAsked, isReached, acknowledged, Collections.unmodifiableSortedMap(kept));
+  }
+
+  /** Whether the log lacks an entry that this member has acknowledged. */
+  public boolean isReverted(Own own) {
+    return !reaches(own.last(), acknowledged);
+  }
+
+  /**
+   * Why this node does not vote for a log that ends at {@code candidate}.
+   *
+   * <p>A reverted node does not know all that it has forgotten. But a committed entry that still
+   * exists anywhere is in the most up-to-date log of all voters, so it may vote for that one.
+   */
+  public Optional<String> objectionToVote(Own own, LogPosition candidate) {
+    if (!hasAsked) {
+      return Optional.of("this node has just started, and has not asked its peers yet");
+    }
+    for (Map.Entry<String, Heard> peer : heard.entrySet()) {
+      LogPosition committed = peer.getValue().committed();
+      if (!reaches(candidate, committed)) {
+        return Optional.of(
+            "the candidate lacks entry " + committed.index() + " of " + peer.getKey());
+      }
+    }
+    Predicate<Testimony> isNotAhead =
+        it -> it.last().filter(last -> reaches(candidate, last)).isPresent();
+    return isReverted(own) && !own.otherVoters().map(this::testimony).allMatch(isNotAhead)
+        ? Optional.of("this node lacks entries that it has acknowledged")
+        : Optional.empty();
+  }
+
+  /** Of two voters, neither can be elected without the other, which then has to take any leader. */
+  public boolean mayCampaign(Own own) {
+    return (isReached || own.voters().size() <= 2)
+        && twinWitness().isEmpty()
+        && objectionToVote(own, own.last()).isEmpty();
+  }
+
+  /**
+   * Whether this node, if it leads, may begin to send its log to a member. An only voter is elected
+   * without asking, and a conflict with its log would stop the receiver.
+   */
+  public boolean mayAppend(Own own, String member) {
+    Found found = testimony(member).found();
+    return own.otherVoters().findAny().isPresent()
+        || ((found == Found.SELF || found == Found.UNCHECKED) && damage(own).isEmpty());
+  }
+
+  /** Whether a leader of {@code term} is deposed. A reverted node's own term does not show it. */
+  public boolean isDeposed(long term) {
+    for (Heard peer : heard.values()) {
+      if (peer.committed().term() > term) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Whether this node, if it leads, must transfer leadership. */
+  public boolean givesWay(Own own) {
+    return twinWitness().isPresent() || isUnreachable(own);
+  }
+
+  /** A peer that has found another process at this member's address. */
+  public Optional<String> twinWitness() {
+    return heard.keySet().stream().filter(id -> testimony(id).found() == Found.TWIN).findFirst();
+  }
+
+  /** Whether voters that are a quorum by themselves cannot reach this process. */
+  public boolean isUnreachable(Own own) {
+    long missing =
+        own.otherVoters()
+            .filter(id -> heard.containsKey(id))
+            .filter(id -> heard.get(id).missedMillis() >= UNREACHABLE_MILLIS)
+            .count();
+    return 2 * missing > own.voters().size();
+  }
+
+  /** Whether any peer has long failed to reach this process. */
+  public boolean isMissed() {
+    return heard.values().stream().anyMatch(it -> it.missedMillis() >= UNREACHABLE_MILLIS);
+  }
+
+  /** Whether the process must keep asking, even though it has a leader. */
+  public boolean isInDoubt(Own own) {
+    return !hasAsked || !isReached || isReverted(own) || twinWitness().isPresent();
+  }
+
+  /** Why this process must stop permanently. It is only ever about the process's own data. */
+  public Optional<Damage> damage(Own own) {
+    List<Testimony> voters = own.otherVoters().map(this::testimony).toList();
+    if (!voters.isEmpty()) {
+      boolean isCopy =
+          voters.stream()
+              .allMatch(it -> it.found() == Found.TWIN && reaches(it.twinLast(), own.last()));
+      return isCopy ? Optional.of(Damage.COPY) : Optional.empty();
+    }
+    // An only voter elects itself without asking, and every committed entry came from its log.
+    return heard.keySet().stream()
+        .filter(id -> own.leads() && contradicts(own, testimony(id)))
+        .findFirst()
+        .map(id -> Damage.rival(id, own.last().index()));
+  }
+
+  /**
+   * What it means that {@code sender} leads in the term in which this node leads and has committed
+   * entries. One of the two has forgotten a vote or a membership change.
+   *
+   * @param committed the sender's commit index
+   * @param remembered the index that this node knows the sender to have committed
+   * @param applied this node's own index
+   * @return empty if the sender is evidently the one, and this node only refuses it
+   */
+  public static Optional<Damage> rival(
+      String sender, long committed, long remembered, long applied) {
+    return committed < remembered ? Optional.empty() : Optional.of(Damage.rival(sender, applied));
+  }
+
+  private Testimony testimony(String peer) {
+    return heard.getOrDefault(peer, Heard.NOTHING).testimony();
+  }
+
+  private SortedMap<String, Heard> with(String peer, Heard latest) {
+    SortedMap<String, Heard> all = new TreeMap<>(heard);
+    all.put(peer, latest);
+    return Collections.unmodifiableSortedMap(all);
+  }
+
+  /** A learner gets only committed entries, except while it is being promoted. */
+  private static boolean contradicts(Own own, Testimony peer) {
+    return peer.found() == Found.TWIN
+        || lacks(own, peer.committed())
+        || (peer.voters() > 1 && peer.last().filter(last -> lacks(own, last)).isPresent());
+  }
+
+  private static boolean lacks(Own own, LogPosition entry) {
+    if (entry.index() > own.last().index()) {
+      return true;
+    }
+    long term = entry.term() == 0 ? 0 : own.termAt().applyAsLong(entry.index());
+    return term != 0 && term != entry.term();
+  }
+
+  /** Raft's order of logs, or that of the indexes if a term is unknown. */
+  private static boolean reaches(LogPosition last, LogPosition entry) {
+    return last.term() == 0 || entry.term() == 0 || last.term() == entry.term()
+        ? last.index() >= entry.index()
+        : last.term() > entry.term();
+  }
+
+  private static LogPosition later(LogPosition one, LogPosition other) {
+    boolean addsTerm = other.index() == one.index() && one.term() == 0;
+    return other.index() > one.index() || addsTerm ? other : one;
+  }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lifecycle;
+
+import dev.stele.server.port.LogPosition;
+import java.util.Optional;
+
+/**
+ * A peer's answer to the question of what it knows about this node. A position has term 0 if only
+ * its index is known.
+ *
+ * @param last of the peer's log. Empty unless the peer takes part in this node's cluster, as the
+ *     incarnation that this node lists
+ * @param committed the last entry that the peer knows to be committed. {@link LogPosition#NONE}
+ *     unless it takes part and lists this node
+ * @param acknowledged the last entry that it knows this node to have committed; likewise
+ * @param voters in the peer's latest configuration; 0 during a change, or if it is unknown
+ * @param found what responded when it called this node's recorded address
+ * @param twinLast the end of the other process's log, with {@link Found#TWIN}
+ */
+public record Testimony(
+    Optional<LogPosition> last,
+    LogPosition committed,
+    LogPosition acknowledged,
+    int voters,
+    Found found,
+    LogPosition twinLast) {
+
+  public enum Found {
+    /** The process that asked. */
+    SELF,
+    /** Another process that takes part in Raft with the same id. */
+    TWIN,
+    NOBODY,
+    /** The peer cannot check: it runs release 1.1.0, or has missed this node's addition or move. */
+    UNCHECKED,
+    /** The peer did not respond. */
+    NO_ANSWER
+  }
+
+  public static final Testimony SILENCE =
+      new Testimony(
+          Optional.empty(),
+          LogPosition.NONE,
+          LogPosition.NONE,
+          0,
+          Found.NO_ANSWER,
+          LogPosition.NONE);
+}

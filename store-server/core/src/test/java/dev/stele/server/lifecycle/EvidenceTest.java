@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lifecycle;
+
+import static dev.stele.server.port.LogPosition.NONE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.server.lifecycle.Evidence.Own;
+import dev.stele.server.lifecycle.Testimony.Found;
+import dev.stele.server.port.LogPosition;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+final class EvidenceTest {
+  private static final List<String> THREE = List.of("a", "b", "c");
+  private static final Own OWN = own(THREE, 5);
+  private static final Evidence ASKED = Evidence.initial(NONE).asked();
+
+  private static LogPosition at(long index) {
+    return new LogPosition(2, index);
+  }
+
+  private static Own own(List<String> voters, long last) {
+    return new Own("a", voters, false, at(last), index -> 2);
+  }
+
+  private static Testimony knows(long last, LogPosition committed, LogPosition acknowledged) {
+    return new Testimony(Optional.of(at(last)), committed, acknowledged, 3, Found.SELF, NONE);
+  }
+
+  private static Testimony finds(Found found, long twinLast) {
+    return new Testimony(Optional.of(at(5)), NONE, NONE, 3, found, at(twinLast));
+  }
+
+  @Test
+  void aProcessAsksBeforeItVotesUnlessALeaderHasToldIt() {
+    Evidence started = Evidence.initial(NONE).called();
+    assertThat(started.objectionToVote(OWN, at(9))).isPresent();
+    assertThat(started.asked().mayCampaign(OWN)).isTrue();
+    assertThat(started.followed("b", 5, 5).mayCampaign(OWN)).isTrue();
+    assertThat(started.followed("b", 6, 5).mayCampaign(OWN)).isFalse();
+    assertThat(started.followed("b", 6, 6).isReverted(OWN)).isTrue();
+  }
+
+  @Test
+  void aLogWithoutACommittedEntryGetsNoVoteEvenAfterItsWitnessFallsSilent() {
+    Evidence known =
+        ASKED.answered(OWN, "b", knows(8, at(7), NONE), 0).answered(OWN, "b", Testimony.SILENCE, 0);
+    assertThat(known.mayCampaign(OWN)).isFalse();
+    assertThat(known.objectionToVote(OWN, at(6))).isPresent();
+    assertThat(known.objectionToVote(OWN, at(7))).isEmpty();
+    assertThat(known.objectionToVote(OWN, new LogPosition(3, 6))).isEmpty();
+    assertThat(known.isDeposed(1)).isTrue();
+    assertThat(known.isDeposed(2)).isFalse();
+  }
+
+  @Test
+  void aRevertedNodeVotesOnlyForTheBestLogOfAllVotersUntilItHasCaughtUp() {
+    Evidence one = ASKED.answered(OWN, "b", knows(7, NONE, at(6)), 0);
+    assertThat(one.objectionToVote(OWN, at(9))).isPresent();
+    assertThat(one.objectionToVote(own(THREE, 6), at(7))).isEmpty();
+    assertThat(one.objectionToVote(own(List.of("a", "b"), 5), at(7))).isEmpty();
+
+    Evidence all = one.answered(OWN, "c", knows(9, NONE, NONE), 0);
+    assertThat(all.objectionToVote(OWN, at(8))).isPresent();
+    assertThat(all.objectionToVote(OWN, at(9))).isEmpty();
+    assertThat(all.damage(OWN)).isEmpty();
+  }
+
+  @Test
+  void nodesThatWereAllRevertedElectTheBestLogThatIsLeft() {
+    Evidence known =
+        Evidence.initial(at(9))
+            .asked()
+            .answered(OWN, "b", knows(5, at(4), NONE), 0)
+            .answered(OWN, "c", knows(4, at(4), NONE), 0);
+    assertThat(known.mayCampaign(OWN)).isTrue();
+  }
+
+  @Test
+  void onlyAProcessThatIsReachedAtItsAddressCampaigns() {
+    assertThat(ASKED.answered(OWN, "b", finds(Found.NOBODY, 0), 0).mayCampaign(OWN)).isFalse();
+    assertThat(ASKED.answered(OWN, "b", finds(Found.UNCHECKED, 0), 0).mayCampaign(OWN)).isTrue();
+    assertThat(ASKED.mayCampaign(own(List.of("a", "b"), 5))).isTrue();
+  }
+
+  @Test
+  void aLeaderGivesWayOnlyAfterAQuorumHasMissedItRepeatedly() {
+    Evidence known = ASKED.called();
+    for (String peer : List.of("b", "b", "b", "c", "c", "c")) {
+      assertThat(known.givesWay(OWN)).isFalse();
+      known = known.answered(OWN, peer, finds(Found.NOBODY, 0), 60_000);
+    }
+    assertThat(known.givesWay(OWN)).isTrue();
+    assertThat(known.mayCampaign(OWN)).isFalse();
+    assertThat(known.answered(OWN, "b", finds(Found.SELF, 0), 0).mayCampaign(OWN)).isTrue();
+  }
+
+  @Test
+  void aProcessStopsOnlyIfAllVotersFindATwinThatHasItsEntries() {
+    Evidence one = ASKED.called().answered(OWN, "b", finds(Found.TWIN, 5), 0);
+    assertThat(one.givesWay(OWN)).isTrue();
+    assertThat(one.mayCampaign(OWN)).isFalse();
+    assertThat(one.damage(OWN)).isEmpty();
+
+    Evidence all = one.answered(OWN, "c", finds(Found.TWIN, 5), 0);
+    assertThat(all.damage(OWN)).contains(Damage.COPY);
+    assertThat(all.damage(own(THREE, 6))).isEmpty();
+  }
+
+  @Test
+  void anOnlyVoterThatLeadsWithoutACommittedEntryStopsBeforeItSendsItsLog() {
+    Own follows = own(List.of("a"), 5);
+    Own leads = new Own("a", List.of("a"), true, at(5), index -> 2);
+    for (LogPosition lacked : List.of(at(6), new LogPosition(1, 4))) {
+      Evidence known = ASKED.answered(follows, "b", knows(9, lacked, NONE), 0);
+      assertThat(known.damage(follows)).isEmpty();
+      assertThat(known.damage(leads).orElseThrow().kind().mayBeOnlyCopy()).isTrue();
+      assertThat(known.mayAppend(leads, "b")).isFalse();
+    }
+    assertThat(ASKED.answered(leads, "b", knows(5, at(5), NONE), 0).mayAppend(leads, "b")).isTrue();
+    assertThat(ASKED.mayAppend(leads, "b")).as("before an answer").isFalse();
+  }
+
+  @Test
+  void ofTwoLeadersInOneTermTheOneThatRemembersMoreOfTheOtherContinues() {
+    assertThat(Evidence.rival("b", 5, 9, 12)).isEmpty();
+    Damage damage = Evidence.rival("b", 12, -1, 5).orElseThrow();
+    assertThat(ReleasedPhrases.kind(damage.cause())).isEqualTo(damage.kind());
+  }
+}
