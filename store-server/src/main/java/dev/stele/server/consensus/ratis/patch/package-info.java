@@ -2,7 +2,8 @@
 /**
  * Access to private members of Ratis. docs/internals/ratis-patches.md lists every use.
  *
- * <p>These are the causes in Ratis 3.3.0, and the fixes to propose there.
+ * <p>These are the causes in Ratis 3.3.0, and the fixes to propose there. The last five bugs are
+ * worked around through public interfaces.
  *
  * <p><b>A commit is applied 100 ms late.</b> {@code AwaitForSignal.signal} sets the old flag and
  * installs a cleared one, so a signal without a waiter is lost. {@code
@@ -58,6 +59,29 @@
  * checkStaging} only when its queue is idle, or the new node has acknowledged an append. Add an
  * unreachable node while clients write: commit events keep the queue busy, the staging timeout
  * never fires, and all other changes are refused. Fix: check it on a timer.
+ *
+ * <p><b>Closing leaks a follower thread.</b> A leader that steps down during {@code
+ * RaftServerImpl.close} starts a {@code FollowerState} that runs forever. Fix: start none once the
+ * server is closing.
+ *
+ * <p><b>Linearizable reads can be stale.</b> {@code ReadIndexHeartbeats.addAppendEntriesListener}
+ * skips the heartbeat if one was ever acknowledged at the current commit index. Read once,
+ * partition the leader, and write through its successor: the old leader returns the old value until
+ * it steps down. Fix: require a heartbeat that was sent after the read arrived.
+ *
+ * <p><b>A vote can be lost on power failure.</b> {@code AtomicFileOutputStream.close} renames
+ * {@code raft-meta.tmp}, and never syncs the directory. After a power loss on ext4 the old file can
+ * return, and the node votes twice in one term. Fix: sync the directory after the rename.
+ *
+ * <p><b>Composed appends lose entries.</b> {@code NavigableIndices.alreadyExists} compares only an
+ * append's first index. So entries 5 and 6, sent while entry 5 alone is being written, are
+ * acknowledged without entry 6. A heartbeat can also match entries that are still queued, and
+ * commit the stale ones that the log has in their place. Fix: compare whole ranges, and commit only
+ * what the log holds.
+ *
+ * <p><b>Snapshot installation can loop.</b> {@code LogAppender.shouldInstallSnapshot} keeps
+ * notifying a follower whose next index is at the start of the leader's log. This is RATIS-2500,
+ * which was fixed after 3.3.0.
  */
 @NullMarked
 package dev.stele.server.consensus.ratis.patch;
