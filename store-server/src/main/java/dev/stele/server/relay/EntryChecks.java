@@ -2,12 +2,12 @@
 package dev.stele.server.relay;
 
 import dev.stele.proto.peer.v1.EntriesResponse;
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.apply.LogApplier;
 import dev.stele.server.consensus.entry.CorruptEntryException;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.entry.NewerEntryException;
 import dev.stele.server.consensus.entry.UnsupportedLevelException;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.LogPosition;

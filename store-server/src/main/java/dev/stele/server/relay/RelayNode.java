@@ -5,6 +5,7 @@ import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.Replication;
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.readindex.AppliedIndex;
 import dev.stele.server.consensus.readindex.BatchedReadIndex;
 import dev.stele.server.consensus.readindex.StateHashes;
@@ -73,8 +74,7 @@ public final class RelayNode implements Replication {
             setup.faults(),
             "the relay could not save its state");
     EntryChecks entries =
-        new EntryChecks(
-            setup, new StateHashes.AfterCommit(hashes, setup.listeners(), applied), contact, saved);
+        new EntryChecks(setup, new AfterCommit(hashes, setup.listeners(), applied), contact, saved);
     // An outage may begin, during which the relay may be killed.
     follower =
         new LogFollower(

@@ -6,7 +6,6 @@ import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.storage.MemTable.VersionedRows;
 import dev.stele.server.storage.codec.MetaCodec;
 import dev.stele.server.storage.codec.MetaCodec.MetaRows;
 import dev.stele.server.storage.codec.RowCodec.SessionCodec;

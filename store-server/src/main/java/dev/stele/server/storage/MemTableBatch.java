@@ -11,8 +11,6 @@ import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
-import dev.stele.server.storage.MemTable.ChangeList;
-import dev.stele.server.storage.MemTable.VersionedRows;
 import dev.stele.server.storage.codec.HeadCodec;
 import dev.stele.server.storage.codec.IndexedKinds;
 import dev.stele.server.storage.codec.MetaCodec;

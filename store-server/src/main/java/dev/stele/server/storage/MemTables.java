@@ -12,7 +12,6 @@ import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.storage.HistoryPruner.HistoryFiles;
 import dev.stele.server.storage.HistoryPruner.TombstonePruner;
-import dev.stele.server.storage.MemTable.VersionedRows;
 import dev.stele.server.storage.StateVersion.BaseSnapshot;
 import dev.stele.server.storage.StateVersion.OpenStates;
 import dev.stele.server.storage.codec.MetaCodec;

@@ -14,8 +14,6 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.view.History;
 import dev.stele.server.core.view.View;
-import dev.stele.server.storage.MemTable.ChangeList;
-import dev.stele.server.storage.MemTable.VersionedRows;
 import dev.stele.server.storage.codec.RowCodec.LeaseRows;
 import dev.stele.server.storage.codec.RowCodec.SessionCodec;
 import dev.stele.server.storage.scan.RocksView;

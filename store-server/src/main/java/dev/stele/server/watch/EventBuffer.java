@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
-import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Row;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
@@ -100,13 +98,13 @@ public final class EventBuffer {
    * The events of a revision. There are many revisions and nearly all have one change, so this
    * takes as little memory as possible.
    */
-  private static List<Event> events(List<Change> changes, MemoryUse weight) {
+  private static List<BufferedEvent> events(List<Change> changes, MemoryUse weight) {
     if (changes.size() == 1) {
-      return List.of(new Event(changes.get(0), weight));
+      return List.of(new BufferedEvent(changes.get(0), weight));
     }
-    List<Event> events = new ArrayList<>(changes.size());
+    List<BufferedEvent> events = new ArrayList<>(changes.size());
     for (int i = 0; i < changes.size(); i++) {
-      events.add(new Event(changes.get(i), weight));
+      events.add(new BufferedEvent(changes.get(i), weight));
     }
     return events;
   }
@@ -140,80 +138,7 @@ public final class EventBuffer {
    *
    * @param events in the order of their positions; event i has index i
    */
-  record RingRevision(long revision, List<Event> events, MemoryUse weight) {}
-
-  /**
-   * A change with its encoded forms, each made when a watch first needs it. Any thread: if two
-   * threads encode it at the same time, either result is used.
-   */
-  static final class Event {
-    private final Change change;
-    private final @Nullable MemoryUse weight;
-    private volatile @Nullable Form forms;
-
-    /**
-     * @param weight counts the encoded form; null if the event is for one reader only
-     */
-    Event(Change change, @Nullable MemoryUse weight) {
-      this.change = change;
-      this.weight = weight;
-    }
-
-    Change change() {
-      return change;
-    }
-
-    /** The size of the forms that were made so far. */
-    long encodedBytes() {
-      long bytes = 0;
-      for (Form form = forms; form != null; form = form.next()) {
-        bytes += form.bytes().length();
-      }
-      return bytes;
-    }
-
-    Bytes alone(EventEncoder encoder) {
-      Bytes known = find(encoder, false);
-      return known != null ? known : keep(encoder, false, encoder.event(change));
-    }
-
-    Bytes withPrevious(EventEncoder encoder, Previous previous) {
-      Bytes known = find(encoder, true);
-      return known != null
-          ? known
-          : keep(encoder, true, encoder.event(change, previous.of(change)));
-    }
-
-    private @Nullable Bytes find(EventEncoder encoder, boolean previous) {
-      for (Form form = forms; form != null; form = form.next()) {
-        if (form.encoder() == encoder && form.previous() == previous) {
-          return form.bytes();
-        }
-      }
-      return null;
-    }
-
-    private synchronized Bytes keep(EventEncoder encoder, boolean previous, Bytes bytes) {
-      Bytes known = find(encoder, previous);
-      if (known != null) {
-        return known;
-      }
-      forms = new Form(encoder, previous, bytes, forms);
-      if (weight != null) {
-        weight.add(bytes.length());
-      }
-      return bytes;
-    }
-
-    /** A linked list: most events have one form, and none has more than two per protocol. */
-    private record Form(EventEncoder encoder, boolean previous, Bytes bytes, @Nullable Form next) {}
-
-    /** Finds the fact that a change replaced. */
-    @FunctionalInterface
-    interface Previous {
-      Optional<Fact> of(Change change);
-    }
-  }
+  record RingRevision(long revision, List<BufferedEvent> events, MemoryUse weight) {}
 
   /**
    * Counts the bytes that one revision takes in an {@link EventBuffer}. Thread-safe: a reader may

@@ -9,7 +9,6 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.view.History;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.EventBuffer.RingRevision;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +45,7 @@ final class HistoryReader implements AutoCloseable {
     /** Called before each event is decoded. */
     History.Step preview(Position at, Key key);
 
-    void visit(Event event);
+    void visit(BufferedEvent event);
   }
 
   /**
@@ -87,7 +86,7 @@ final class HistoryReader implements AutoCloseable {
         return;
       }
       for (int i = next.index(); i < recent.events().size(); i++) {
-        Event event = recent.events().get(i);
+        BufferedEvent event = recent.events().get(i);
         History.Step step = visitor.preview(event.change().at(), event.change().key());
         if (step == History.Step.STOP) {
           return;
@@ -113,7 +112,7 @@ final class HistoryReader implements AutoCloseable {
 
               @Override
               public boolean visit(Change change) {
-                visitor.visit(new Event(change, null));
+                visitor.visit(new BufferedEvent(change, null));
                 return true;
               }
             });
@@ -135,7 +134,7 @@ final class HistoryReader implements AutoCloseable {
    *
    * @throws ReclaimedException if the replaced fact is needed and was deleted
    */
-  Bytes encoded(Event event, EventEncoder encoder, boolean previous) {
+  Bytes encoded(BufferedEvent event, EventEncoder encoder, boolean previous) {
     return previous ? event.withPrevious(encoder, this::previous) : event.alone(encoder);
   }
 

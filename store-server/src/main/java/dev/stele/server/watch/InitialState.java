@@ -6,7 +6,6 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.view.FactPage;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.watch.Watcher.EventBatch;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -5,7 +5,6 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.view.History.Step;
-import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
 import java.util.ArrayList;
 import java.util.List;
@@ -116,7 +115,7 @@ public final class LargeRevision {
     }
 
     @Override
-    public void visit(Event event) {
+    public void visit(BufferedEvent event) {
       if (watcher.accepts(event.change())) {
         Bytes encoded = watcher.encoded(event, reader);
         events.add(encoded);

@@ -5,14 +5,12 @@ import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.view.History.Step;
-import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
 import dev.stele.server.watch.UnsyncedWatches.Blocked;
 import dev.stele.server.watch.UnsyncedWatches.Caught;
 import dev.stele.server.watch.UnsyncedWatches.Lost;
 import dev.stele.server.watch.UnsyncedWatches.More;
 import dev.stele.server.watch.UnsyncedWatches.Outcome;
-import dev.stele.server.watch.Watcher.EventBatch;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -133,7 +131,7 @@ final class SharedScan implements HistoryReader.EventVisitor {
   }
 
   @Override
-  public void visit(Event event) {
+  public void visit(BufferedEvent event) {
     for (Watcher watcher : matched) {
       try {
         offer(watcher, event);
@@ -147,7 +145,7 @@ final class SharedScan implements HistoryReader.EventVisitor {
     bytes += event.encodedBytes();
   }
 
-  private void offer(Watcher watcher, Event event) {
+  private void offer(Watcher watcher, BufferedEvent event) {
     Change change = event.change();
     if (!watcher.accepts(change) || watcher.maySkip(change, reader)) {
       return;

@@ -6,10 +6,7 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.ChangeListener;
 import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.Ticker;
-import java.time.Duration;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Passes new revisions to the watches. The thread that applies entries puts each revision into the
@@ -18,7 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class WatchFeed implements ChangeListener, ReclaimHolds {
   private final EventBuffer buffer;
-  private final Holds holds;
+  private final HistoryHolds holds;
   private volatile long applied;
   private volatile long delivered;
   private volatile long skippedTo;
@@ -31,7 +28,7 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
    */
   public WatchFeed(WatchSettings settings, Ticker ticker, long revision) {
     buffer = new EventBuffer(settings.ringRevisions(), settings.ringBytes());
-    holds = new Holds(ticker);
+    holds = new HistoryHolds(ticker);
     applied = revision;
     delivered = revision;
   }
@@ -113,11 +110,11 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   }
 
   /** Holds the history after the delivered position, which is never ahead of the store. */
-  Holds.Hold hold() {
+  HistoryHolds.Hold hold() {
     return holds.hold(delivered);
   }
 
-  Holds holds() {
+  HistoryHolds holds() {
     return holds;
   }
 
@@ -134,50 +131,5 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   /** Everything up to {@code revision} was sent to the watches that keep up. */
   void delivered(long revision) {
     delivered = revision;
-  }
-
-  /** Revisions that readers protect from reclaiming, each for a limited time. Any thread. */
-  static final class Holds {
-    /** The maximum duration of a hold. A reader that needs longer ends with COMPACTED. */
-    static final Duration LONGEST = Duration.ofSeconds(60);
-
-    private final Ticker ticker;
-    private final Set<Hold> held = ConcurrentHashMap.newKeySet();
-
-    Holds(Ticker ticker) {
-      this.ticker = ticker;
-    }
-
-    /** The hold of one reader, compared by identity. */
-    static final class Hold {
-      private final long revision;
-      private final long endNanos;
-
-      Hold(long revision, long endNanos) {
-        this.revision = revision;
-        this.endNanos = endNanos;
-      }
-    }
-
-    /** Holds the state at {@code revision}. */
-    Hold hold(long revision) {
-      Hold hold = new Hold(revision, ticker.nanos() + LONGEST.toNanos());
-      held.add(hold);
-      return hold;
-    }
-
-    void release(Hold hold) {
-      held.remove(hold);
-    }
-
-    /** The lowest held revision, or {@link Long#MAX_VALUE}. */
-    long least() {
-      if (held.isEmpty()) {
-        return Long.MAX_VALUE;
-      }
-      long now = ticker.nanos();
-      held.removeIf(hold -> now - hold.endNanos >= 0);
-      return held.stream().mapToLong(hold -> hold.revision).min().orElse(Long.MAX_VALUE);
-    }
   }
 }

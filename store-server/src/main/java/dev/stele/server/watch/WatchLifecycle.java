@@ -8,7 +8,6 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.Kinds;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.watch.SyncedWatches.ProgressNotifier;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -112,8 +112,8 @@ public final class WatchManager implements AutoCloseable {
    * @return releases the hold
    */
   public Runnable holdHistory(long revision) {
-    WatchFeed.Holds holds = context.feed().holds();
-    WatchFeed.Holds.Hold hold = holds.hold(revision);
+    HistoryHolds holds = context.feed().holds();
+    HistoryHolds.Hold hold = holds.hold(revision);
     return () -> holds.release(hold);
   }
 

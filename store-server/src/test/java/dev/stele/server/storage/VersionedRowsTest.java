@@ -3,7 +3,6 @@ package dev.stele.server.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.storage.MemTable.VersionedRows;
 import dev.stele.server.storage.MergedView.MergeIterator;
 import java.util.ArrayList;
 import java.util.List;

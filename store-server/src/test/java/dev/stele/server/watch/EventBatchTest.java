@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Position;
-import dev.stele.server.watch.Watcher.EventBatch;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

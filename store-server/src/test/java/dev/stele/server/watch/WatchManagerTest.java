@@ -10,7 +10,6 @@ import dev.stele.server.memory.Account;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.memory.Reservation;
-import dev.stele.server.watch.WatchFeed.Holds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -440,7 +439,7 @@ final class WatchManagerTest {
     run();
     write("desired/a");
     assertThat(node.limit()).isEqualTo(1);
-    nanos.addAndGet(Holds.LONGEST.toNanos() - 1);
+    nanos.addAndGet(HistoryHolds.LONGEST.toNanos() - 1);
     assertThat(node.limit()).isEqualTo(1);
     nanos.addAndGet(1);
     assertThat(node.limit()).isEqualTo(2);

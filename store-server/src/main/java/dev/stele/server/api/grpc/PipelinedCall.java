@@ -11,7 +11,6 @@ import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.TxnResponse;
-import dev.stele.server.api.grpc.PipelineStream.AnswerBatchEncoder;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.transport.call.BatchedCall;

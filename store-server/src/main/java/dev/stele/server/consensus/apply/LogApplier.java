@@ -3,7 +3,6 @@ package dev.stele.server.consensus.apply;
 
 import dev.stele.server.consensus.entry.DecodedEntry;
 import dev.stele.server.consensus.entry.UnsupportedLevelException;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.EntryRun;
 import dev.stele.server.core.command.Result;

@@ -6,10 +6,6 @@ import dev.stele.server.common.RetryDelay;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.entry.EntryCodec.Prepared;
 import dev.stele.server.consensus.entry.TraceCodec;
-import dev.stele.server.consensus.propose.ProposalQueue.EntrySize;
-import dev.stele.server.consensus.propose.ProposalQueue.InFlight;
-import dev.stele.server.consensus.propose.ProposalQueue.Linger;
-import dev.stele.server.consensus.propose.ProposalQueue.Pending;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Refusal;
@@ -114,7 +110,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private final RetryDelay retryDelay = new RetryDelay(served);
   private final EntrySize entrySize = new EntrySize();
   private final Linger linger = new Linger();
-  private final Queue<InFlight> inFlight = new ConcurrentLinkedQueue<>();
+  private final Queue<InFlightEntry> inFlight = new ConcurrentLinkedQueue<>();
   private final AtomicInteger entriesInFlight = new AtomicInteger();
   private final AtomicInteger commandsInFlight = new AtomicInteger();
   private final AtomicLong entriesDecided = new AtomicLong();
@@ -246,11 +242,11 @@ public final class Proposer implements CommandLog, AutoCloseable {
             && featureLevel.getAsInt() >= FeatureLevels.TRACES
             && bytes + TraceCodec.MAX_BYTES <= maxBytes(command);
     bytes += isTraced ? TraceCodec.MAX_BYTES : 0;
-    Pending pending =
-        new Pending(command, bytes, deadlineNanos, entriesDecided.get(), origin, stages);
+    PendingCommand pending =
+        new PendingCommand(command, bytes, deadlineNanos, entriesDecided.get(), origin, stages);
     pending.prepared = bytes <= PREPARED_MAX_BYTES ? prepared : null;
     pending.trace = isTraced ? stages.trace() : null;
-    for (Pending displaced : queue.offer(pending)) {
+    for (PendingCommand displaced : queue.offer(pending)) {
       displaced.complete(overloaded("too many writes are queued"));
     }
     sweeper.armFor(deadlineNanos);
@@ -379,11 +375,11 @@ public final class Proposer implements CommandLog, AutoCloseable {
 
   private void send(long term) {
     long now = ticker.nanos();
-    List<Pending> dropped = new ArrayList<>(0);
+    List<PendingCommand> dropped = new ArrayList<>(0);
     // Older rules do not limit rows or changes, so an entry gets one scan or its equivalent.
     long maxWeight =
         featureLevel.getAsInt() >= FeatureLevels.METERED_WORK ? Long.MAX_VALUE : Weight.SCAN;
-    List<Pending> gathered = queue.gather(now, entrySize.bytes(), maxWeight, dropped);
+    List<PendingCommand> gathered = queue.gather(now, entrySize.bytes(), maxWeight, dropped);
     dropped.forEach(this::drop);
     if (gathered.isEmpty()) {
       return;
@@ -392,7 +388,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     Map<Integer, TraceContext> traces = Map.of();
     List<Prepared> prepared = new ArrayList<>(gathered.size());
     for (int i = 0; i < gathered.size(); i++) {
-      Pending pending = gathered.get(i);
+      PendingCommand pending = gathered.get(i);
       prepared.add(pending.prepared == null ? new Prepared(pending.command()) : pending.prepared);
       pending.prepared = null;
       if (pending.trace != null) {
@@ -405,7 +401,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     Stamp stamp = clock.next(term);
     byte[] encoded = TraceCodec.wrap(EntryCodec.encodePrepared(stamp, prepared), traces);
     ProposedEntry batch = new ProposedEntry(stamp, commands, traces, encoded);
-    InFlight entry = new InFlight(gathered, batch.encoded().length, now);
+    InFlightEntry entry = new InFlightEntry(gathered, batch.encoded().length, now);
     awaitsDeferrals = entry.mayDefer();
     entriesInFlight.incrementAndGet();
     commandsInFlight.addAndGet(entry.size());
@@ -425,7 +421,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     }
   }
 
-  private void completed(InFlight entry, ProposedEntry.Outcome outcome) {
+  private void completed(InFlightEntry entry, ProposedEntry.Outcome outcome) {
     long now = ticker.nanos();
     if (outcome instanceof ProposedEntry.Decided decided) {
       entry.applied(now - decided.applyNanos(), now);
@@ -457,7 +453,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
 
   private boolean sweep(long nowNanos) {
     queue.takeOut(pending -> pending.isDone() || pending.isLate(nowNanos)).forEach(this::drop);
-    for (InFlight entry : inFlight) {
+    for (InFlightEntry entry : inFlight) {
       entry.expire(nowNanos);
       sweeper.armFor(entry.earliestDeadlineNanos());
     }
@@ -468,7 +464,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     return !queue.isEmpty();
   }
 
-  private void drop(Pending late) {
+  private void drop(PendingCommand late) {
     if (late.isDone()) {
       // The caller cancelled it: nothing else completes a queued command.
       cancelled.increment();

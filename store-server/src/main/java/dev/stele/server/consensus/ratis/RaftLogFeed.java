@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
 import dev.stele.server.consensus.ratis.transport.AppendReader;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.LogPosition;

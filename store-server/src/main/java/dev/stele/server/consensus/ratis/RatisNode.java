@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.propose.EntryLog;
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
 import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
@@ -15,7 +16,6 @@ import dev.stele.server.consensus.ratis.transport.RaftRoles;
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
 import dev.stele.server.consensus.ratis.transport.TransportType;
 import dev.stele.server.consensus.readindex.RaftView;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.StoreMeta;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.apply.LogApplier;
 import dev.stele.server.consensus.entry.DecodedEntry;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.propose.ProposedEntry;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.FaultPolicy;

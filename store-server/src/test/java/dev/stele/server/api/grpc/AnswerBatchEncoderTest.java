@@ -12,7 +12,6 @@ import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.PipelineAnswer;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.ResponseHeader;
-import dev.stele.server.api.grpc.PipelineStream.AnswerBatchEncoder;
 import dev.stele.server.api.grpc.PipelinedCall.CallOutcome;
 import dev.stele.server.core.model.Bytes;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,6 @@ package dev.stele.server.consensus.propose;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.consensus.propose.ProposalQueue.Linger;
 import dev.stele.server.core.model.Limits;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,6 @@ package dev.stele.server.consensus.propose;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.consensus.propose.ProposalQueue.Pending;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
@@ -25,16 +24,16 @@ final class ProposalQueueTest {
   private static final int SMALL = 200;
 
   private final ProposalQueue queue = new ProposalQueue();
-  private final List<Pending> dropped = new ArrayList<>();
+  private final List<PendingCommand> dropped = new ArrayList<>();
 
-  private static Pending pending(Origin origin, int bytes) {
+  private static PendingCommand pending(Origin origin, int bytes) {
     Put command =
         new Put(Key.of("config/a"), Bytes.EMPTY, Expect.ANYTHING, Optional.empty(), List.of());
-    return new Pending(command, bytes, 100, 0, origin, StageClock.NONE);
+    return new PendingCommand(command, bytes, 100, 0, origin, StageClock.NONE);
   }
 
-  private Pending offer(Origin origin, int bytes) {
-    Pending pending = pending(origin, bytes);
+  private PendingCommand offer(Origin origin, int bytes) {
+    PendingCommand pending = pending(origin, bytes);
     assertThat(queue.offer(pending)).isEmpty();
     return pending;
   }
@@ -43,8 +42,8 @@ final class ProposalQueueTest {
     assertThat(queue.offer(pending(origin, bytes))).isEmpty();
   }
 
-  private List<Pending> gatherAll() {
-    List<Pending> all = new ArrayList<>();
+  private List<PendingCommand> gatherAll() {
+    List<PendingCommand> all = new ArrayList<>();
     while (!queue.isEmpty()) {
       all.addAll(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped));
     }
@@ -53,7 +52,7 @@ final class ProposalQueueTest {
 
   @Test
   void commandsOfOneOriginStayInOrder() {
-    List<Pending> offered = new ArrayList<>();
+    List<PendingCommand> offered = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
       offered.add(offer(FLOOD, i % 2 == 0 ? LARGE : SMALL));
     }
@@ -85,9 +84,9 @@ final class ProposalQueueTest {
   }
 
   private void checkOrder(List<Step> steps) {
-    List<Pending> offered = new ArrayList<>();
-    List<Pending> decided = new ArrayList<>();
-    List<Pending> inFlight = List.of();
+    List<PendingCommand> offered = new ArrayList<>();
+    List<PendingCommand> decided = new ArrayList<>();
+    List<PendingCommand> inFlight = List.of();
     for (Step step : steps) {
       switch (step) {
         case OFFER_LARGE -> offered.add(offer(MODEST, LARGE));
@@ -121,7 +120,7 @@ final class ProposalQueueTest {
       add(FLOOD, LARGE);
       add(new Origin("n0/" + (100 + i)), LARGE);
     }
-    Pending small = offer(MODEST, SMALL);
+    PendingCommand small = offer(MODEST, SMALL);
     assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).get(0))
         .isSameAs(small);
   }
@@ -133,7 +132,7 @@ final class ProposalQueueTest {
       add(FLOOD, LARGE);
       add(OTHER_FLOOD, 2 * LARGE);
     }
-    List<Pending> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped);
+    List<PendingCommand> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped);
     long flood = entry.stream().filter(p -> p.origin().equals(FLOOD)).count();
     long other = entry.stream().filter(p -> p.origin().equals(OTHER_FLOOD)).count();
     assertThat(flood).isBetween(2 * other - 2, 2 * other + 2);
@@ -141,12 +140,12 @@ final class ProposalQueueTest {
 
   @Test
   void largeCommandIsNotStarved() {
-    Pending large = offer(FLOOD, LARGE);
+    PendingCommand large = offer(FLOOD, LARGE);
     int overtook = 0;
     while (!large.isDone()) {
       add(MODEST, SMALL);
       add(MODEST, SMALL);
-      List<Pending> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped);
+      List<PendingCommand> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped);
       overtook += entry.size();
       if (entry.contains(large)) {
         break;
@@ -158,7 +157,7 @@ final class ProposalQueueTest {
   @Test
   void internalCommandsGoFirst() {
     add(MODEST, SMALL);
-    Pending own = offer(Origin.STORE, LARGE);
+    PendingCommand own = offer(Origin.STORE, LARGE);
     assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).get(0))
         .isSameAs(own);
   }
@@ -169,7 +168,7 @@ final class ProposalQueueTest {
       add(FLOOD, SMALL);
     }
     assertThat(queue.fill()).isEqualTo(1);
-    Pending beyond = pending(FLOOD, SMALL);
+    PendingCommand beyond = pending(FLOOD, SMALL);
     assertThat(queue.offer(beyond)).containsExactly(beyond);
     assertThat(queue.offer(pending(MODEST, SMALL)))
         .hasSize(1)
@@ -179,13 +178,13 @@ final class ProposalQueueTest {
 
   @Test
   void expiredAndCancelledCommandsAreDropped() {
-    Pending gone = offer(FLOOD, SMALL);
+    PendingCommand gone = offer(FLOOD, SMALL);
     gone.cancel(false);
-    Pending waiting = offer(FLOOD, SMALL);
+    PendingCommand waiting = offer(FLOOD, SMALL);
     assertThat(queue.gather(99, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped))
         .containsExactly(waiting);
     assertThat(dropped).containsExactly(gone);
-    Pending late = offer(FLOOD, SMALL);
+    PendingCommand late = offer(FLOOD, SMALL);
     assertThat(queue.gather(100, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped)).isEmpty();
     assertThat(dropped).containsExactly(gone, late);
   }
@@ -206,7 +205,7 @@ final class ProposalQueueTest {
 
   @Test
   void aCommandThatIsLargerThanASmallEntryGoesAlone() {
-    Pending large = offer(FLOOD, LARGE);
+    PendingCommand large = offer(FLOOD, LARGE);
     add(FLOOD, LARGE);
     assertThat(queue.gather(0, SMALL, Long.MAX_VALUE, dropped)).containsExactly(large);
   }
@@ -218,7 +217,7 @@ final class ProposalQueueTest {
     }
     int bytes =
         queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).stream()
-            .mapToInt(Pending::bytes)
+            .mapToInt(PendingCommand::bytes)
             .sum();
     assertThat(bytes).isBetween(Limits.ENTRY_MAX_BYTES - 2 * LARGE, Limits.ENTRY_MAX_BYTES);
   }

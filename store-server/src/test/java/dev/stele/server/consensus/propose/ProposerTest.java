@@ -8,7 +8,6 @@ import dev.stele.server.common.RetryDelay;
 import dev.stele.server.consensus.ManualTicker;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.entry.TraceCodec;
-import dev.stele.server.consensus.propose.ProposalQueue.Linger;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;

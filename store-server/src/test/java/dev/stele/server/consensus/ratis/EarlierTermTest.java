@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.common.DeadlineSweeper;
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.readindex.AppliedIndex;
 import dev.stele.server.consensus.readindex.StateHashes;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.LeaseCommands.ExpireLease;
 import dev.stele.server.core.model.LeaseRef;

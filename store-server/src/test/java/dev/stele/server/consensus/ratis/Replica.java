@@ -3,12 +3,12 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
 import dev.stele.server.consensus.readindex.AppliedIndex;
 import dev.stele.server.consensus.readindex.StateHashes;
-import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.FaultPolicy;
