@@ -193,9 +193,11 @@ final class ReleaseRecordTest {
             "ring --nodes 5");
     assertThat(tree.resolve("docs/internals/testing.md"))
         .content()
-        .containsPattern("`faults-1` . passed .* faults: 3, injections: 6, operations: 1,800 ")
-        .containsPattern("`mutants-1` . passed .* . mutants detected: 2 ")
-        .contains("| `short` | not run |");
+        .contains(
+            "| `faults-1`, `faults-2` | passed | faults: 5, injections: 10, operations: 3,000 |",
+            "| `faults-etcd` | passed | faults: 3, injections: 6, operations: 1,800 |")
+        .containsPattern("`mutants-1`, `mutants-2` . passed . mutants detected: 3 ")
+        .containsPattern("`short`, .*`compare-2` . not run ");
   }
 
   @Test
