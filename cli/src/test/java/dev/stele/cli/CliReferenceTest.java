@@ -9,6 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -31,6 +34,9 @@ final class CliReferenceTest {
 
   /** An option that this many commands have, with the same text, is described only once. */
   private static final int COMMON = 4;
+
+  /** Rows of this total length that an earlier command has too are replaced by a link to it. */
+  private static final int SHARED_CHARS = 110;
 
   @Test
   void theReferenceIsCurrent() throws IOException {
@@ -69,7 +75,58 @@ final class CliReferenceTest {
         + labels.entrySet().stream()
             .map(it -> it.getKey().replaceFirst("` \\|", "`" + number(it.getValue()) + " |"))
             .collect(joining())
-        + commands.stream().map(command -> section(command, labels, usual)).collect(joining());
+        + sections(commands, labels, usual);
+  }
+
+  private static String sections(
+      List<CommandSpec> commands, Map<String, String> common, List<String> usual) {
+    Map<String, List<String>> tables = new LinkedHashMap<>();
+    Map<String, String> lastMeanings = new HashMap<>();
+    StringBuilder page = new StringBuilder();
+    for (CommandSpec command : commands) {
+      List<String> rows = new ArrayList<>(arguments(command).map(CliReferenceTest::row).toList());
+      rows.removeAll(common.keySet());
+      for (ArgSpec argument : command.positionalParameters()) {
+        String row = row(argument);
+        if (row.equals(lastMeanings.put(argument.paramLabel(), row))) {
+          rows.remove(row);
+        }
+      }
+      String shared = takeShared(rows, tables);
+      tables.put(command.qualifiedName(), rows);
+      page.append(description(command))
+          .append(rows.isEmpty() ? "" : TABLE + String.join("", rows))
+          .append(shared)
+          .append(commonLine(command, common, usual));
+    }
+    return page.toString();
+  }
+
+  /** Removes the rows that the most similar earlier table has, and returns a link to them. */
+  private static String takeShared(List<String> rows, Map<String, List<String>> tables) {
+    String line = "";
+    List<String> most = List.of();
+    for (Map.Entry<String, List<String>> table : tables.entrySet()) {
+      List<String> same = rows.stream().filter(table.getValue()::contains).toList();
+      if (length(same) >= SHARED_CHARS && length(same) > length(most)) {
+        most = same;
+        String name = table.getKey();
+        line =
+            same.stream()
+                .map(row -> row.replaceFirst("(?s)\\| `([^ `]+).*", "`$1`"))
+                .collect(
+                    joining(
+                        ", ",
+                        "\nAs for [%s](#%s): ".formatted(name, name.replace(' ', '-')),
+                        ".\n"));
+      }
+    }
+    rows.removeAll(most);
+    return line;
+  }
+
+  private static int length(List<String> rows) {
+    return rows.stream().mapToInt(String::length).sum();
   }
 
   /** The long name of a common option. A less frequent meaning of that name gets a number. */
@@ -100,10 +157,9 @@ final class CliReferenceTest {
     }
     String names = own.isEmpty() ? "none" : String.join(", ", own);
     if (usual.stream().allMatch(names::contains)) {
-      names =
-          own.stream()
-              .filter(label -> !usual.contains(label))
-              .collect(joining(" and ", "the usual ones, with ", ""));
+      return own.stream()
+          .filter(label -> !usual.contains(label))
+          .collect(joining(" and ", "\nAlso takes ", ".\n"));
     }
     return "\nCommon options: " + names + ".\n";
   }
@@ -122,18 +178,12 @@ final class CliReferenceTest {
         .filter(argument -> !argument.hidden());
   }
 
-  private static String section(
-      CommandSpec command, Map<String, String> common, List<String> usual) {
+  private static String description(CommandSpec command) {
     command.usageMessage().autoWidth(false).width(120).abbreviateSynopsis(true);
     Help help = new Help(command, Help.defaultColorScheme(Help.Ansi.OFF));
     String synopsis = command.positionalParameters().isEmpty() ? "" : help.synopsis(0);
     String text =
         String.join("\n", help.header(), synopsis, help.description(), firstExample(command, help));
-    String own =
-        arguments(command)
-            .map(CliReferenceTest::row)
-            .filter(row -> !common.containsKey(row))
-            .collect(joining());
     return "\n## "
         + command.qualifiedName()
         + "\n\n```text\n"
@@ -142,9 +192,7 @@ final class CliReferenceTest {
             .collect(joining("\n"))
             .replaceAll("\n{3,}", "\n\n")
             .strip()
-        + "\n```\n"
-        + (own.isEmpty() ? "" : TABLE + own)
-        + commonLine(command, common, usual);
+        + "\n```\n";
   }
 
   /** Empty if that example has at most one argument, and so only repeats the synopsis. */
