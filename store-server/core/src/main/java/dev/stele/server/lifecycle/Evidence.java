@@ -102,20 +102,15 @@ public record Evidence(
   }
 
   /**
-   * A leader has sent its commit indexes. Its word spares a process the wait for the other peers.
+   * A leader has sent its commit indexes.
    *
-   * @param committed the leader's own index
-   * @param remembered the index that it knows this member to have committed
+   * @param isCaughtUp whether this node has committed all that the leader has. It then need not
+   *     wait for the other peers
+   * @param remembered the index that the leader knows this member to have committed
    */
-  public Evidence followed(String leader, long committed, long remembered) {
-    Heard before = heard.getOrDefault(leader, Heard.NOTHING);
-    LogPosition known = later(before.committed(), new LogPosition(0, committed));
+  public Evidence followed(boolean isCaughtUp, long remembered) {
     return new Evidence(
-        true,
-        true,
-        // This node could never catch up with more than the leader has.
-        later(acknowledged, new LogPosition(0, Math.min(committed, remembered))),
-        hasAsked ? heard : with(leader, new Heard(before.testimony(), known, 0)));
+        hasAsked || isCaughtUp, true, later(acknowledged, new LogPosition(0, remembered)), heard);
   }
 
   /** Forgets the peers that are no longer members. */

@@ -37,9 +37,9 @@ final class EvidenceTest {
     Evidence started = Evidence.initial(NONE).called();
     assertThat(started.objectionToVote(OWN, at(9))).isPresent();
     assertThat(started.asked().mayCampaign(OWN)).isTrue();
-    assertThat(started.followed("b", 5, 5).mayCampaign(OWN)).isTrue();
-    assertThat(started.followed("b", 6, 5).mayCampaign(OWN)).isFalse();
-    assertThat(started.followed("b", 6, 6).isReverted(OWN)).isTrue();
+    assertThat(started.followed(true, 5).mayCampaign(OWN)).isTrue();
+    assertThat(started.followed(false, 5).mayCampaign(OWN)).isFalse();
+    assertThat(started.followed(false, 6).isReverted(OWN)).isTrue();
   }
 
   @Test
