@@ -313,6 +313,15 @@ groups:
           description: "{{ $value }} leases are held. Above 100,000, acquisitions fail with LIMIT_REACHED."
           runbook: docs/operations/troubleshoot.md#leases-expire
 
+      - alert: SteleConnectionsDropped
+        expr: sum by (node, cause) (increase(stele_api_dropped_connections_total[10m])) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: Node {{ $labels.node }} is at a connection limit ({{ $labels.cause }})
+          description: "{{ $value | humanize }} connections were refused or closed in ten minutes. A client may be leaking them."
+          runbook: docs/operations/troubleshoot.md#too-many-connections
+
       - alert: SteleMemoryBudgetFull
         expr: sum by (node) (rate(stele_memory_rejections_total[2m])) > 0
         for: 5m

@@ -52,6 +52,7 @@ tests:
       - {series: 'stele_renewals_total{node="n0", outcome="not_confirmed"}', values: 3x20}
       - {series: 'stele_leases{node="n0"}', values: 80000x20}
       - {series: 'stele_memory_rejections_total{node="n0", pool="clients"}', values: 5x20}
+      - {series: 'stele_api_dropped_connections_total{node="n0", cause="evicted"}', values: 5x20}
       - {series: 'stele_memory_backstop_total{node="n0"}', values: 0x20}
       - {series: 'jvm_memory_used_bytes{job="stele", node="n0", area="heap"}', values: 95x20}
       - {series: 'jvm_memory_max_bytes{job="stele", node="n0", area="heap"}', values: 100x20}
@@ -104,6 +105,7 @@ tests:
       - {series: 'stele_renewals_total{node="n0", outcome="not_confirmed"}', values: 0+1x20}
       - {series: 'stele_leases{node="n0"}', values: 80001x20}
       - {series: 'stele_memory_rejections_total{node="n0", pool="clients"}', values: 0+1x20}
+      - {series: 'stele_api_dropped_connections_total{node="n0", cause="evicted"}', values: 0x5 1x14}
       - {series: 'stele_memory_backstop_total{node="n0"}', values: 0x5 1x14}
       - {series: 'jvm_memory_used_bytes{job="stele", node="n0", area="heap"}', values: 96x20}
       - {series: 'jvm_memory_max_bytes{job="stele", node="n0", area="heap"}', values: 100x20}
@@ -141,6 +143,7 @@ tests:
           - {labels: '{alertname="SteleLeasesExpire"}', value: 1}
           - {labels: '{alertname="SteleRenewalsNotConfirmed"}', value: 1}
           - {labels: '{alertname="SteleLeasesFilling"}', value: 1}
+          - {labels: '{alertname="SteleConnectionsDropped"}', value: 1}
           - {labels: '{alertname="SteleMemoryBudgetFull"}', value: 1}
           - {labels: '{alertname="SteleMemoryBackstop"}', value: 1}
           - {labels: '{alertname="SteleHeapFull"}', value: 1}

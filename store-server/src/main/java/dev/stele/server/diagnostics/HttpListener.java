@@ -16,6 +16,7 @@ import dev.stele.server.request.Readiness;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.DroppedConnections;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.call.CallTimes;
 import dev.stele.server.transport.http.HttpRuntime;
@@ -35,6 +36,7 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.io.IOException;
@@ -80,6 +82,7 @@ public final class HttpListener implements AutoCloseable {
           new ArrayBlockingQueue<>(CONNECTIONS_MAX),
           WorkerThread.named("stele-scrape"));
   private final ConnectionLimiter connections;
+  private final DroppedConnections dropped;
   private final String nodeId;
   private final NodeTls nodeTls;
   private final Routes routes = new Routes();
@@ -103,7 +106,8 @@ public final class HttpListener implements AutoCloseable {
     }
   }
 
-  private HttpListener(String nodeId, NodeTls nodeTls) {
+  private HttpListener(String nodeId, NodeTls nodeTls, MeterRegistry meters) {
+    dropped = new DroppedConnections(meters, Ticker.SYSTEM);
     this.nodeId = nodeId;
     this.nodeTls = nodeTls;
     // Its own limits must never be reached: they would refuse the newest connection.
@@ -163,7 +167,7 @@ public final class HttpListener implements AutoCloseable {
       PrometheusMeterRegistry metrics,
       Network network)
       throws IOException {
-    HttpListener started = new HttpListener(context.selfId(), context.tls());
+    HttpListener started = new HttpListener(context.selfId(), context.tls(), context.meters());
     started.addPages(settings, context, readiness, health, metrics, network);
     try {
       started.listen(settings);
@@ -181,7 +185,7 @@ public final class HttpListener implements AutoCloseable {
    * @param obstacle why it is not ready
    */
   public static HttpListener beforeStart(String nodeId, NodeTls tls, String obstacle) {
-    HttpListener listener = new HttpListener(nodeId, tls);
+    HttpListener listener = new HttpListener(nodeId, tls, new CompositeMeterRegistry());
     Route.Resource notReady = Route.Resource.of(Reply.readiness(Optional.of(obstacle)));
     listener.routes.get("/livez", Route.Resource.of(Reply.text(200, "ok")));
     List.of("/readyz", "/health", "/metrics", "/version")
@@ -325,6 +329,7 @@ public final class HttpListener implements AutoCloseable {
       if (open.size() >= CONNECTIONS_MAX) {
         Channel oldest = open.iterator().next();
         open.remove(oldest);
+        dropped.report(DroppedConnections.Cause.HTTP, oldest.remoteAddress());
         oldest.unsafe().close(oldest.voidPromise());
       }
       acceptor.channelRead(context, accepted);

@@ -4,12 +4,16 @@ package dev.stele.server.transport;
 import dev.stele.server.core.auth.Share;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.MemoryBudget;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Source;
+import dev.stele.server.transport.ConnectionTable.Eviction;
+import dev.stele.server.transport.ConnectionTable.Place;
+import dev.stele.server.transport.DroppedConnections.Cause;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.MaxMessagesRecvByteBufAllocator;
@@ -17,6 +21,7 @@ import io.grpc.netty.shaded.io.netty.util.AttributeKey;
 import java.net.SocketAddress;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
@@ -29,6 +34,17 @@ import org.jspecify.annotations.Nullable;
 public final class Connection {
   static final AttributeKey<Connection> OF_CHANNEL = AttributeKey.valueOf("stele-connection");
 
+  /** Who uses a connection. This decides which one gives way when the node is full. */
+  public enum Standing {
+    /** No call with an identity has been admitted on it, or the latest was anonymous. */
+    UNIDENTIFIED,
+    CALLER,
+    ADMIN,
+    PEER
+  }
+
+  final ConnectionTable.Entry entry;
+
   private final ConnectionLimiter all;
   private final Account memory;
   private final Channel channel;
@@ -39,14 +55,12 @@ public final class Connection {
   private volatile boolean plaintext;
   private volatile boolean lacksTls;
   private volatile boolean exemptFromTls;
-  private volatile boolean onProbation;
   private volatile boolean ofNode;
 
-  /**
-   * The caller that this connection is counted against. Null before the first call, and after the
-   * last.
-   */
-  private volatile @Nullable String caller;
+  private volatile boolean evicted;
+
+  /** What it is charged within the limit. */
+  private volatile int memoryBytes;
 
   /** Used only on the channel's event loop. */
   private boolean held;
@@ -54,12 +68,17 @@ public final class Connection {
   private volatile FairScheduler.@Nullable Share share;
 
   private final AtomicBoolean closing = new AtomicBoolean();
+  private final AtomicBoolean reported = new AtomicBoolean();
+
+  /** Completes once the channel has an event loop. */
+  private final CompletableFuture<Channel> registered = new CompletableFuture<>();
 
   public Connection(Origin origin, Channel channel, ConnectionLimiter all) {
     this.all = all;
     this.client = new Source(Optional.empty(), false, origin, Caller.ANONYMOUS);
     this.channel = channel;
     memory = all.budget.open(origin.name());
+    entry = all.table.newEntry(new TableMember());
   }
 
   /** The memory of the connection itself. */
@@ -76,9 +95,20 @@ public final class Connection {
     return all.budget;
   }
 
-  /** From now on, only a peer may use this connection. */
-  void beginProbation() {
-    onProbation = true;
+  /** Asks for a place, and for {@code bytes} of memory. */
+  ConnectionTable.Admission admit(int bytes) {
+    memoryBytes = bytes;
+    return all.table.admit(entry);
+  }
+
+  /** A request or a handshake has begun, so the connection is not idle. Runs on the event loop. */
+  public void workBegan() {
+    entry.workBegan();
+  }
+
+  /** Runs on the event loop, once for each {@link #workBegan}. */
+  public void workEnded() {
+    entry.workEnded();
   }
 
   /** The source of its calls, unless a node proves its identity. */
@@ -139,8 +169,55 @@ public final class Connection {
 
   /** Closes the connection at once, because there is no memory even to reject its request. */
   public void shed() {
-    all.refused.increment();
+    report(Cause.FULL);
     cut(channel);
+  }
+
+  /** Closes the connection after its calls, because its caller has too many. */
+  public void closeBeyondShare() {
+    report(Cause.SHARE);
+    execute(this::close);
+  }
+
+  /** Counts and logs that a limit ends this connection, unless that has been done. */
+  void report(Cause cause) {
+    if (reported.compareAndSet(false, true)) {
+      all.report(cause, address());
+    }
+  }
+
+  /**
+   * Closes the connection without waiting for the client, because another needs its descriptor.
+   *
+   * @param sparesCalls whether a call that has begun since the decision gets a grace period
+   */
+  void evict(Cause cause, boolean sparesCalls) {
+    memory.close();
+    Runnable end =
+        () -> {
+          report(cause);
+          if (sparesCalls && entry.isBusy()) {
+            close();
+          } else {
+            evicted = true;
+            ChannelFuture unused = channel.close();
+            cut(channel);
+          }
+        };
+    CompletableFuture<Void> unused = registered.thenRunAsync(end, this::executeOutOfTurn);
+  }
+
+  private void executeOutOfTurn(Runnable task) {
+    try {
+      channel.eventLoop().execute(task);
+    } catch (RejectedExecutionException stopped) {
+      // A loop that has stopped has closed its connections.
+    }
+  }
+
+  /** Whether it is being closed without a grace period. */
+  public boolean isEvicted() {
+    return evicted;
   }
 
   /** Bypasses the HTTP/2 handler, which would wait for all streams. */
@@ -186,49 +263,25 @@ public final class Connection {
 
   /** Whether this connection is counted against the caller {@code name}. */
   public boolean isOf(String name) {
-    return name.equals(caller);
+    return entry.isOf(name);
   }
 
-  /**
-   * Counts this connection against the caller {@code name}, until it closes or another caller uses
-   * it.
-   *
-   * @param objection receives the number of the caller's other connections. If it returns a reason,
-   *     nothing changes
-   */
-  public Optional<String> claim(String name, IntFunction<Optional<String>> objection) {
-    synchronized (all.byCaller) {
-      Optional<String> why = objection.apply(all.byCaller.getOrDefault(name, 0));
-      if (why.isEmpty()) {
-        countFor(name);
-      }
-      return why;
-    }
+  /** See {@link ConnectionTable#claim}. */
+  public Optional<String> claim(
+      String name, Standing standing, IntFunction<Optional<String>> objection) {
+    return all.table.claim(entry, name, standing, objection);
   }
 
   /** Why a caller that has {@code others} connections may not keep this one. Empty if it may. */
   public Optional<String> beyond(Share share, int others) {
-    return share.admits(all.maxConnections, all.open() - 1L, others)
+    return all.table.admits(entry, share, others)
         ? Optional.empty()
         : Optional.of(share.refusal(all.maxConnections, "connections"));
   }
 
-  private void countFor(@Nullable String next) {
-    synchronized (all.byCaller) {
-      if (caller != null) {
-        all.byCaller.computeIfPresent(caller, (name, has) -> has == 1 ? null : has - 1);
-      }
-      boolean isOpen = channel.isOpen();
-      caller = isOpen ? next : null;
-      if (caller != null) {
-        all.byCaller.merge(caller, 1, Integer::sum);
-      }
-    }
-  }
-
   void closed() {
     memory.close();
-    countFor(null);
+    all.table.remove(entry);
     if (plaintext) {
       all.plaintext.decrementAndGet();
     }
@@ -243,23 +296,27 @@ public final class Connection {
     return lacksTls;
   }
 
-  public boolean onProbation() {
-    return onProbation;
+  /** Whether it has a place, or gets one now. Call after {@link #claim} or {@link #proved}. */
+  public boolean keep() {
+    return all.table.keep(entry) || ofNode;
+  }
+
+  /** Records that a call was refused because the connection has no place. */
+  public void refusedForLimit() {
+    report(Cause.FULL);
   }
 
   /** Records that a peer has authenticated on this connection. */
   public void proved() {
     if (!ofNode) {
       ofNode = true;
+      all.table.claimForPeer(entry);
       memory.assign(client.origin().name(), Account.Priority.PEER);
       execute(this::exempt);
       if (channel.config().getRecvByteBufAllocator()
           instanceof MaxMessagesRecvByteBufAllocator reads) {
         reads.maxMessagesPerRead(TransportLimits.PEER_READS);
       }
-    }
-    if (onProbation) {
-      onProbation = false;
     }
   }
 
@@ -307,6 +364,7 @@ public final class Connection {
   /** Runs on the event loop, once the channel is registered. */
   void registered() {
     share = FairIoHandler.schedule(channel);
+    registered.complete(channel);
   }
 
   /** Runs {@code task} on the event loop later. Null if that has stopped. */
@@ -337,10 +395,29 @@ public final class Connection {
     return accepted.attr(OF_CHANNEL).get();
   }
 
-  /** Closes the connection if no peer has authenticated on it. */
-  void closeIfOnProbation() {
-    if (onProbation) {
-      ChannelFuture unused = channel.close();
+  /** Closes the connection after its calls, if it is still on probation. */
+  void endProbation() {
+    if (entry.place() == Place.PROBATION) {
+      report(Cause.FULL);
+      close();
+    }
+  }
+
+  private final class TableMember implements ConnectionTable.Member {
+    @Override
+    public boolean reserveMemory() {
+      boolean fits = memory.tryReserve(Purpose.CONNECTION, memoryBytes) != null;
+      if (!fits) {
+        memory.rejected();
+      }
+      return fits;
+    }
+
+    @Override
+    public void evict(Eviction why) {
+      Connection.this.evict(
+          why == Eviction.PROBATION ? Cause.FULL : Cause.EVICTED,
+          why == Eviction.IDLE || why == Eviction.UNUSED);
     }
   }
 }

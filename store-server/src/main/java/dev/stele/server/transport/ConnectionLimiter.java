@@ -3,11 +3,12 @@ package dev.stele.server.transport;
 
 import dev.stele.proto.v1.ConnectedClient;
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.memory.Account;
 import dev.stele.server.memory.MemoryBudget;
-import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.transport.ConnectionTable.Admission;
+import dev.stele.server.transport.ConnectionTable.Place;
+import dev.stele.server.transport.DroppedConnections.Cause;
 import dev.stele.tls.ServerTls;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -21,14 +22,12 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -37,12 +36,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Admits connections within {@code api.max-connections} and the memory budget, and closes others
- * before they cost anything. The API listener accepts {@link #PEER_RESERVE} more, each of which is
- * closed unless a peer authenticates on it within {@link #PROBATION}, or before newer ones need its
- * place.
+ * Accepts connections within {@code api.max-connections} and the memory budget. {@link
+ * ConnectionTable} decides which of them stay.
  */
 public final class ConnectionLimiter {
   /** The pipeline, codecs and header tables of an idle connection. */
@@ -51,35 +49,37 @@ public final class ConnectionLimiter {
   /** The engine, session and keys of TLS. */
   private static final int TLS_BYTES = 6 << 10;
 
-  /** Connections beyond the limit, for other nodes only. */
+  /** Handshakes beyond their limit, for other nodes only. */
   public static final int PEER_RESERVE = 64;
 
-  /** A connection beyond the limit must receive a call from a peer within this time. */
+  /** A connection beyond the limit must get a place within this time. */
   public static final Duration PROBATION = Duration.ofSeconds(2);
 
   /** The grace period for a connection's calls before it is aborted. */
   static final Duration CLOSE_GRACE = Duration.ofSeconds(5);
+
+  /**
+   * Some clients reconnect as soon as they are evicted, and would evict each other as fast as the
+   * CPU allows. So a full node pauses after this many connections, and the kernel queues the rest.
+   */
+  private static final int CONTESTED_BATCH = 16;
+
+  private static final Duration CONTESTED_PAUSE = Duration.ofMillis(16);
 
   private final String nodeId;
   final int maxConnections;
   private final ScheduledExecutorService timer;
   final TlsAcceptor tls;
   final MemoryBudget budget;
-  final Counter refused;
-  private final AtomicInteger open = new AtomicInteger();
-  private final AtomicInteger beyondLimit = new AtomicInteger();
+  final ConnectionTable table;
+  private final DroppedConnections dropped;
+  private final Counter refused;
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
   private volatile Runnable onInput = () -> {};
 
-  /** The connections beyond the limit whose probation has not ended, the oldest first. */
-  private final Queue<Connection> unproved = new ConcurrentLinkedQueue<>();
-
   /** The connections of all listeners. */
   private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
-
-  /** The number of connections of each caller, if there are permissions. */
-  final Map<String, Integer> byCaller = new HashMap<>();
 
   /**
    * @param tls how connections are encrypted; a quarter of them at most may be in the handshake
@@ -96,12 +96,14 @@ public final class ConnectionLimiter {
     this.timer = timer;
     this.budget = budget;
     this.tls = new TlsAcceptor(tls, Math.max(1, maxConnections / 4), meters);
+    table = new ConnectionTable(maxConnections, Ticker.SYSTEM);
+    dropped = new DroppedConnections(meters, Ticker.SYSTEM);
     refused =
         Counter.builder("stele.rejected")
             .description("Requests that were rejected or dropped")
             .tag("reason", "TOO_MANY_CONNECTIONS")
             .register(meters);
-    Gauge.builder("stele.api.connections", open, AtomicInteger::get)
+    Gauge.builder("stele.api.connections", table, ConnectionTable::open)
         .description("Open API connections")
         .register(meters);
     Gauge.builder("stele.api.plaintext.connections", plaintext, AtomicInteger::get)
@@ -119,7 +121,7 @@ public final class ConnectionLimiter {
    *
    * @param protocol its name in the list of clients
    * @param certificates empty without TLS
-   * @param servesPeers whether other nodes call there, which may use the reserve
+   * @param servesPeers whether other nodes call there
    */
   public ChannelHandler acceptor(
       String protocol, Optional<? extends ServerTls> certificates, boolean servesPeers) {
@@ -137,6 +139,8 @@ public final class ConnectionLimiter {
       boolean servesPeers,
       boolean isExempt) {
     return new ChannelInboundHandlerAdapter() {
+      private int contested;
+
       @Override
       public void channelRead(ChannelHandlerContext context, Object message) {
         Channel channel = (Channel) message;
@@ -144,60 +148,37 @@ public final class ConnectionLimiter {
         if (isExempt) {
           connection.exemptFromTls();
         }
-        boolean fits =
-            open.get() - beyondLimit.get() < maxConnections
-                && reserve(connection, certificates.isPresent());
-        if (!fits && servesPeers) {
-          makeRoomForPeers();
-        }
-        if (!fits && !(servesPeers && beyondLimit.get() < PEER_RESERVE)) {
-          refused.increment();
-          refuse(channel, connection);
+        Admission admission =
+            connection.admit(CONNECTION_BYTES + (certificates.isPresent() ? TLS_BYTES : 0));
+        if (admission == Admission.REFUSED) {
+          refuse(channel, connection, Cause.FULL);
         } else if (tls.accept(channel, connection, certificates.orElse(null), servesPeers)) {
           connection.stats().protocol(protocol);
-          accept(channel, connection, fits);
+          accept(channel, connection);
           context.fireChannelRead(channel);
+          limitProbation(connection);
         } else {
-          refuse(channel, connection);
+          refuse(channel, connection, Cause.HANDSHAKES);
+        }
+        if (admission == Admission.CONTESTED && ++contested % CONTESTED_BATCH == 0) {
+          pause(context.channel());
         }
       }
     };
   }
 
-  /** Otherwise clients that keep reconnecting would hold the whole reserve. */
-  private void makeRoomForPeers() {
-    Connection oldest = beyondLimit.get() < PEER_RESERVE / 2 ? null : unproved.poll();
-    if (oldest != null) {
-      failProbation(oldest);
-    }
+  private void pause(Channel listener) {
+    listener.config().setAutoRead(false);
+    after(CONTESTED_PAUSE, () -> listener.config().setAutoRead(true));
   }
 
-  private void failProbation(Connection connection) {
-    if (connection.onProbation()) {
-      refused.increment();
-      connection.closeIfOnProbation();
-    }
-  }
-
-  private static boolean reserve(Connection connection, boolean encrypted) {
-    Account memory = connection.memory();
-    int bytes = CONNECTION_BYTES + (encrypted ? TLS_BYTES : 0);
-    boolean fits = memory.tryReserve(Purpose.CONNECTION, bytes) != null;
-    if (!fits) {
-      memory.rejected();
-    }
-    return fits;
-  }
-
-  private static void refuse(Channel channel, Connection connection) {
-    connection.memory().close();
+  private static void refuse(Channel channel, Connection connection, Cause cause) {
+    connection.report(cause);
+    connection.closed();
     channel.unsafe().closeForcibly();
   }
 
-  private void accept(Channel channel, Connection connection, boolean fits) {
-    int beyond = fits ? 0 : 1;
-    open.incrementAndGet();
-    beyondLimit.addAndGet(beyond);
+  private void accept(Channel channel, Connection connection) {
     everyOne.add(connection);
     channel.attr(Connection.OF_CHANNEL).set(connection);
     ChannelFuture unused =
@@ -205,33 +186,33 @@ public final class ConnectionLimiter {
             .closeFuture()
             .addListener(
                 closed -> {
-                  connection.closed();
                   everyOne.remove(connection);
-                  beyondLimit.addAndGet(-beyond);
-                  open.decrementAndGet();
+                  connection.closed();
                 });
     channel.pipeline().addLast(new Traffic(connection));
-    if (!fits) {
-      connection.beginProbation();
-      unproved.add(connection);
-      endProbation(connection);
+  }
+
+  private void limitProbation(Connection connection) {
+    if (connection.entry.place() == Place.PROBATION) {
+      after(PROBATION, connection::endProbation);
     }
   }
 
-  private void endProbation(Connection connection) {
+  private void after(Duration delay, Runnable task) {
     try {
-      ScheduledFuture<?> unused =
-          timer.schedule(
-              () -> {
-                if (unproved.remove(connection)) {
-                  failProbation(connection);
-                }
-              },
-              PROBATION.toMillis(),
-              TimeUnit.MILLISECONDS);
+      ScheduledFuture<?> unused = timer.schedule(task, delay.toMillis(), TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {
       // The listener is closing, and its connections with it.
-      connection.closeIfOnProbation();
+    }
+  }
+
+  void report(Cause cause, @Nullable SocketAddress from) {
+    dropped.report(cause, from);
+    if (cause == Cause.HANDSHAKES) {
+      tls.refused.increment();
+    } else if (cause != Cause.SHARE) {
+      // A call beyond a share is counted as LIMIT_REACHED.
+      refused.increment();
     }
   }
 
@@ -271,7 +252,7 @@ public final class ConnectionLimiter {
   }
 
   public int open() {
-    return open.get();
+    return table.open();
   }
 
   /** The handshake threads, for other computation that unauthenticated callers can trigger. */

@@ -8,6 +8,8 @@ import dev.stele.server.net.ConnectionTrust;
 import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.transport.DroppedConnections.Cause;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.ServerTls;
@@ -24,7 +26,9 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.LinkedHashSet;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledFuture;
@@ -70,7 +74,10 @@ public final class TlsAcceptor implements AutoCloseable {
   private final ThreadPoolExecutor peerThreads = pool("stele-peer-handshake", PEER_THREADS);
   private final HandshakeQueue queue = new HandshakeQueue(threads, threads.getQueue());
   private final HandshakeQueue peerQueue = new HandshakeQueue(peerThreads, peerThreads.getQueue());
-  private final Counter refused;
+  final Counter refused;
+
+  /** The pending connections without a complete ClientHello, the oldest first. Its own lock. */
+  private final Set<FirstByte> silent = new LinkedHashSet<>();
 
   /**
    * @param maxPending connections that may be in their handshake at one time; more are closed,
@@ -125,12 +132,36 @@ public final class TlsAcceptor implements AutoCloseable {
       connection.plaintext(required());
       return true;
     }
-    boolean inReserve = !tryTake(pending, maxPending);
+    boolean inReserve = !tryTake(pending, maxPending) && !replaceSilent();
     if (inReserve && !(servesPeers && tryTake(pendingInReserve, ConnectionLimiter.PEER_RESERVE))) {
-      refused.increment();
       return false;
     }
-    channel.pipeline().addLast(new FirstByte(context, connection, servesPeers, inReserve));
+    FirstByte first = new FirstByte(context, connection, servesPeers, inReserve);
+    if (!inReserve) {
+      synchronized (silent) {
+        silent.add(first);
+      }
+    }
+    channel.pipeline().addLast(first);
+    return true;
+  }
+
+  /**
+   * Takes over the place of an idle connection. A handshake that has begun never gives way, or none
+   * would complete while thousands of clients reconnect.
+   */
+  private boolean replaceSilent() {
+    FirstByte oldest;
+    synchronized (silent) {
+      oldest = silent.isEmpty() ? null : silent.iterator().next();
+      if (oldest == null
+          || Ticker.SYSTEM.nanos() - oldest.acceptedNanos < ConnectionTable.IDLE_MIN.toNanos()) {
+        return false;
+      }
+      silent.remove(oldest);
+      oldest.wasReplaced = true;
+    }
+    oldest.connection.evict(Cause.HANDSHAKES, false);
     return true;
   }
 
@@ -160,8 +191,13 @@ public final class TlsAcceptor implements AutoCloseable {
     private final HandshakeQueue.Handshake tasks;
     private long earlyBytes;
 
-    QueuedSslHandler(SSLEngine engine, HandshakeQueue.Handshake tasks) {
-      super(engine, tasks);
+    QueuedSslHandler(SSLEngine engine, HandshakeQueue.Handshake tasks, Runnable onTask) {
+      super(
+          engine,
+          task -> {
+            onTask.run();
+            tasks.execute(task);
+          });
       this.tasks = tasks;
     }
 
@@ -192,6 +228,12 @@ public final class TlsAcceptor implements AutoCloseable {
     /** Whether it is beyond the limit of handshakes, where only a peer may stay. */
     private final boolean inReserve;
 
+    private final long acceptedNanos = Ticker.SYSTEM.nanos();
+
+    /** Whether another connection has taken its place. Guarded by {@link #silent}. */
+    private boolean wasReplaced;
+
+    private boolean hasHello;
     private @Nullable QueuedSslHandler handshake;
     private @Nullable ScheduledFuture<?> deadline;
 
@@ -223,8 +265,19 @@ public final class TlsAcceptor implements AutoCloseable {
 
     private void refuseUnlessBegun(Channel channel) {
       if (handshake == null && connection.isEncrypted() && channel.isOpen()) {
-        refused.increment();
+        connection.report(Cause.HANDSHAKES);
         ChannelFuture unused = channel.close();
+      }
+    }
+
+    /** Netty's first task for a handshake follows the complete ClientHello. */
+    private void onTask() {
+      if (!hasHello) {
+        hasHello = true;
+        connection.workBegan();
+        synchronized (silent) {
+          silent.remove(this);
+        }
       }
     }
 
@@ -249,7 +302,9 @@ public final class TlsAcceptor implements AutoCloseable {
       }
       QueuedSslHandler begun =
           new QueuedSslHandler(
-              context.serverEngine("h2", "http/1.1"), (isPeer ? peerQueue : queue).newHandshake());
+              context.serverEngine("h2", "http/1.1"),
+              (isPeer ? peerQueue : queue).newHandshake(),
+              this::onTask);
       begun.setHandshakeTimeoutMillis(HANDSHAKE.toMillis());
       handshake = begun;
       handler.pipeline().addBefore(handler.name(), "tls", begun);
@@ -266,7 +321,7 @@ public final class TlsAcceptor implements AutoCloseable {
               .ifPresent(peer -> identified(handler.channel(), peer));
           ConnectionTrust.monitor(handler.channel(), context, own.engine());
           handler.pipeline().remove(this);
-        } else {
+        } else if (!connection.isEvicted()) {
           failed(handler.channel(), ended.cause());
         }
       }
@@ -296,7 +351,17 @@ public final class TlsAcceptor implements AutoCloseable {
 
     @Override
     public void handlerRemoved(ChannelHandlerContext handler) {
-      (inReserve ? pendingInReserve : pending).decrementAndGet();
+      synchronized (silent) {
+        silent.remove(this);
+        if (!wasReplaced) {
+          (inReserve ? pendingInReserve : pending).decrementAndGet();
+        }
+      }
+      if (hasHello) {
+        connection.workEnded();
+      }
+      // Tasks can follow, such as those of a key update.
+      hasHello = true;
       if (handshake != null) {
         handshake.tasks.end();
       }

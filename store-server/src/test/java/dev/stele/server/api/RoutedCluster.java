@@ -86,6 +86,13 @@ final class RoutedCluster implements AutoCloseable {
    * @param closed whether the nodes refuse anonymous callers, and trust etcd's CA
    */
   RoutedCluster(Path folder, boolean closed) throws Exception {
+    this(folder, closed, Map.of());
+  }
+
+  /**
+   * @param common more settings for the nodes and the relay
+   */
+  RoutedCluster(Path folder, boolean closed, Map<String, String> common) throws Exception {
     this.folder = folder;
     Map<String, String> settings =
         SteadyLeader.with(
@@ -96,6 +103,8 @@ final class RoutedCluster implements AutoCloseable {
                 LocalCluster.FREE_PORT,
                 "web.listen",
                 LocalCluster.FREE_PORT));
+    settings.putAll(common);
+    relaySettings.putAll(common);
     if (closed) {
       certificate("ca", "/CN=etcd-ca");
       certificate("named", "/CN=named");
@@ -306,6 +315,21 @@ final class RoutedCluster implements AutoCloseable {
           default -> "";
         };
     return client(route, credential.name(), shown, token);
+  }
+
+  StoreConfig config(Route route) {
+    return servers.get(route).config();
+  }
+
+  /** New connections, which the test closes. {@code who} is admin, a tenant, or empty. */
+  RouteClient connect(Route route, String who) {
+    boolean isAdmin = who.equals("admin");
+    return new RouteClient(
+        config(route),
+        isAdmin ? admin : files(null),
+        admin.authorities(),
+        isAdmin || who.isEmpty() ? "" : token(who),
+        false);
   }
 
   RouteClient admin() {

@@ -19,6 +19,7 @@ import dev.stele.server.request.Failure;
 import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.Connection.Standing;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -133,10 +134,18 @@ public final class Authorization {
     Rights rights = rights(caller);
     return connection.claim(
         caller.name(),
+        standing(call.source().caller(), rights),
         has ->
             accesses
                 .beyond(caller, rights, CallerLimit.Of.CONNECTIONS, has)
                 .or(() -> beyondShare(connection, caller, rights, has)));
+  }
+
+  private static Standing standing(Caller caller, Rights rights) {
+    if (caller.kind() == Caller.Kind.ANONYMOUS) {
+      return Standing.UNIDENTIFIED;
+    }
+    return rights.isAdmin() ? Standing.ADMIN : Standing.CALLER;
   }
 
   /** Closes a connection beyond the caller's share, because it takes a slot even without calls. */
@@ -148,7 +157,7 @@ public final class Authorization {
             : connection.beyond(new Share(caller.name(), false), has);
     if (why.isPresent()) {
       accesses.denied(caller.name(), why.get());
-      connection.execute(connection::close);
+      connection.closeBeyondShare();
     }
     return why;
   }

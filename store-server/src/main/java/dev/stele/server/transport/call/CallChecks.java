@@ -91,7 +91,8 @@ public final class CallChecks {
     } else {
       connection.stats().caller(source.caller().name());
     }
-    if (connection.onProbation()) {
+    if (!connection.keep() && !isServedOnProbation(call.rpc())) {
+      connection.refusedForLimit();
       String why =
           "this node has no capacity for more connections: raise api.max-connections or the heap";
       return CallCheck.refuse(
@@ -104,6 +105,11 @@ public final class CallChecks {
     return call.admit(call.rpc().sendsManyResponses() ? Purpose.STREAM : Purpose.CALL)
         ? CallCheck.PASSED
         : CallCheck.refuse(Failure.noMemory(call.memory()));
+  }
+
+  /** A full node still answers probes, the login of an admin, and questions about its state. */
+  private static boolean isServedOnProbation(Rpc rpc) {
+    return rpc.role() == Role.ANYBODY || (rpc.has(Trait.PROTECTED) && !rpc.sendsManyResponses());
   }
 
   private static Priority priority(InboundCall call) {

@@ -75,6 +75,7 @@ abstract class Exchange {
   Exchange(Link link) {
     this.link = link;
     memory = link.connection.openAccount();
+    link.connection.workBegan();
   }
 
   /** See {@link dev.stele.server.transport.call.InboundCall#admit}. */
@@ -308,6 +309,7 @@ abstract class Exchange {
       over = true;
       endCall(sent);
       memory.close();
+      link.connection.workEnded();
       release(sent);
     }
   }

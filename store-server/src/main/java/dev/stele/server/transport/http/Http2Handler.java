@@ -211,7 +211,9 @@ final class Http2Handler extends Http2ConnectionHandler {
     if (warned == null) {
       Promise<Void> seen = context.executor().newPromise();
       warned = seen;
-      if (connection().goAwaySent() || !context.channel().isActive()) {
+      if (connection().goAwaySent()
+          || !context.channel().isActive()
+          || link.connection.isEvicted()) {
         seen.trySuccess(null);
       } else {
         ChannelFuture unused =
