@@ -25,16 +25,26 @@ final class CheckingTrustManager extends X509ExtendedTrustManager {
     this.servers = servers;
   }
 
+  /** The JDK decodes names on first use, and reports some damage with unchecked exceptions. */
+  private static void run(Check check, X509Certificate[] chain, @Nullable Handshake handshake)
+      throws CertificateProblem {
+    try {
+      check.run(chain, handshake);
+    } catch (RuntimeException e) {
+      throw new CertificateProblem("the other side's certificate cannot be checked: " + e, e);
+    }
+  }
+
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
       throws CertificateException {
-    clients.run(chain, null);
+    run(clients, chain, null);
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
       throws CertificateException {
-    servers.run(chain, Handshake.of(engine));
+    run(servers, chain, Handshake.of(engine));
   }
 
   @Override
@@ -46,7 +56,7 @@ final class CheckingTrustManager extends X509ExtendedTrustManager {
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type, @Nullable Socket socket)
       throws CertificateException {
-    servers.run(chain, socket instanceof SSLSocket secured ? Handshake.of(secured) : null);
+    run(servers, chain, socket instanceof SSLSocket secured ? Handshake.of(secured) : null);
   }
 
   @Override

@@ -3,8 +3,6 @@ package dev.stele.tls;
 
 import java.io.ByteArrayOutputStream;
 import java.math.BigInteger;
-import java.nio.BufferUnderflowException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -12,7 +10,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Arrays;
 import java.util.Locale;
 
-/** Encodes and reads the few ASN.1 DER types (X.690) that certificates and keys need. */
+/** Encodes the few ASN.1 DER types (X.690) that certificates and keys need. */
 final class Der {
   static final byte[] TRUE = {0x01, 0x01, (byte) 0xff};
   static final byte[] ECDSA_WITH_SHA256 = sequence(objectId("1.2.840.10045.4.3.2"));
@@ -22,27 +20,8 @@ final class Der {
   private static final DateTimeFormatter GENERALIZED_TIME =
       DateTimeFormatter.ofPattern("yyyyMMddHHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final int FIRST_GENERALIZED_YEAR = 2050;
-  private static final int LONG_LENGTH = 0x80;
 
   private Der() {}
-
-  /** Reads one DER element and returns it without its tag and length. */
-  static byte[] content(ByteBuffer der) {
-    der.get();
-    int length = der.get() & 0xff;
-    if (length >= LONG_LENGTH) {
-      int bytes = length - LONG_LENGTH;
-      for (length = 0; bytes > 0 && length <= der.remaining(); bytes--) {
-        length = length << 8 | (der.get() & 0xff);
-      }
-    }
-    if (length > der.remaining()) {
-      throw new BufferUnderflowException();
-    }
-    byte[] content = new byte[length];
-    der.get(content);
-    return content;
-  }
 
   static byte[] tagged(int tag, byte[]... parts) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -85,7 +64,7 @@ final class Der {
     return tagged(0x03, new byte[] {(byte) unused}, bits);
   }
 
-  static byte[] explicit(int number, byte[] content) {
+  static byte[] explicit(int number, byte[]... content) {
     return tagged(0xa0 | number, content);
   }
 

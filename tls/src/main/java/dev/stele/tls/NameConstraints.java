@@ -1,38 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
-import java.net.InetAddress;
+import java.io.IOException;
 import java.net.URI;
-import java.net.UnknownHostException;
-import java.nio.BufferUnderflowException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.security.cert.CertificateParsingException;
+import java.security.cert.X509CertSelector;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.IntStream;
-import javax.security.auth.x500.X500Principal;
 
 /**
- * Checks the name constraints of a trusted CA (RFC 5280, 4.2.1.10). The JDK's matcher would refuse
- * certificates that etcd accepts: it takes a common name for a host name, and permits no subdomain
- * of a URI's host.
+ * Checks the name constraints of a trusted CA (RFC 5280, 4.2.1.10), which the JDK's validator
+ * ignores. Only the JDK parses the checked certificate. Its matcher compares only directory names:
+ * it would take a common name for a host, permit no subdomain of a URI's host, and let a wildcard
+ * cover an excluded host.
  */
 final class NameConstraints {
   private static final String CONSTRAINTS = "2.5.29.30";
   private static final String ALTERNATIVE_NAMES = "2.5.29.17";
+  private static final byte[] NO_NAMES = Der.octets(Der.sequence());
+  private static final byte[] IPV4_MAPPED = HexFormat.of().parseHex("00000000000000000000ffff");
   private static final int PERMITTED = 0xa0;
-  private static final int EMAIL = 0x81;
-  private static final int DNS = 0x82;
-  private static final int DIRECTORY = 0xa4;
-  private static final int URI_NAME = 0x86;
-  private static final int ADDRESS = 0x87;
-  private static final Set<Integer> SUPPORTED = Set.of(EMAIL, DNS, DIRECTORY, URI_NAME, ADDRESS);
+  private static final int EMAIL = 1;
+  private static final int DNS = 2;
+  private static final int DIRECTORY = 4;
+  private static final int URI_NAME = 6;
+  private static final int ADDRESS = 7;
 
-  private NameConstraints() {}
+  /** The DER tag of each type of name. */
+  private static final int[] TAGS = {0xa0, 0x81, 0x82, 0xa3, 0xa4, 0xa5, 0x86, 0x87, 0x88};
+
+  private final X509Certificate certificate;
+  private final boolean isCritical;
+  private final boolean isPermitted;
+  private final List<DerElement> bases = new ArrayList<>();
+
+  private NameConstraints(X509Certificate ca, DerElement subtrees, X509Certificate certificate)
+      throws IOException {
+    this.certificate = certificate;
+    isCritical = ca.getCriticalExtensionOIDs().contains(CONSTRAINTS);
+    isPermitted = subtrees.tag == PERMITTED;
+    for (DerElement subtree : subtrees.children()) {
+      bases.add(DerElement.first(subtree.content));
+    }
+  }
 
   static boolean arePresent(X509Certificate ca) {
     return ca.getExtensionValue(CONSTRAINTS) != null;
@@ -40,56 +58,97 @@ final class NameConstraints {
 
   /** A name in {@code certificate} that {@code ca} may not certify, for an error message. */
   static Optional<String> violation(X509Certificate ca, X509Certificate certificate) {
+    if (!arePresent(ca)) {
+      return Optional.empty();
+    }
     try {
-      for (Element subtrees : extension(ca, CONSTRAINTS)) {
-        boolean isCritical = ca.getCriticalExtensionOIDs().contains(CONSTRAINTS);
-        for (Element name : names(certificate)) {
-          if ((isCritical || SUPPORTED.contains(name.tag)) && !allows(subtrees, name)) {
-            return Optional.of(name.text());
-          }
+      byte[] extension = DerElement.first(ca.getExtensionValue(CONSTRAINTS)).content;
+      for (DerElement subtrees : DerElement.first(extension).children()) {
+        Optional<String> name = new NameConstraints(ca, subtrees, certificate).violation();
+        if (name.isPresent()) {
+          return name;
         }
       }
       return Optional.empty();
-    } catch (BufferUnderflowException | IllegalArgumentException malformed) {
+    } catch (IOException | CertificateParsingException | RuntimeException malformed) {
+      // The JDK reports some malformed names with unchecked exceptions.
       return Optional.of("a name that cannot be compared with them");
     }
   }
 
-  private static List<Element> names(X509Certificate certificate) {
-    List<Element> names = new ArrayList<>(extension(certificate, ALTERNATIVE_NAMES));
-    X500Principal subject = certificate.getSubjectX500Principal();
-    if (!subject.getName().isEmpty()) {
-      names.add(new Element(DIRECTORY, subject.getEncoded()));
+  private Optional<String> violation() throws IOException, CertificateParsingException {
+    List<String> directories = new ArrayList<>();
+    for (List<?> name : alternativeNames()) {
+      int type = (Integer) name.get(0);
+      String text = String.valueOf(name.get(1));
+      if (type == DIRECTORY) {
+        if (text.isEmpty() && !bases(DIRECTORY).isEmpty()) {
+          throw new IOException("empty directory name");
+        }
+        directories.add(text);
+      } else if (!allows(type, text.toLowerCase(Locale.ROOT))) {
+        return Optional.of(text.toLowerCase(Locale.ROOT));
+      }
     }
-    return names;
+    directories.add(certificate.getSubjectX500Principal().getName());
+    return allowsDirectories() ? Optional.empty() : Optional.of(String.join(" or ", directories));
   }
 
-  private static boolean allows(Element subtrees, Element name) {
-    List<Element> bases =
-        subtrees.children().stream()
-            .map(tree -> Element.first(tree.content))
-            .filter(base -> base.tag == name.tag)
-            .toList();
-    return subtrees.tag == PERMITTED
-        ? bases.isEmpty() || bases.stream().anyMatch(base -> contains(base, name))
-        : bases.stream().noneMatch(base -> contains(base, name) || isWildcardFor(name, base));
+  private Collection<List<?>> alternativeNames() throws IOException, CertificateParsingException {
+    byte[] extension = certificate.getExtensionValue(ALTERNATIVE_NAMES);
+    if (extension == null || Arrays.equals(extension, NO_NAMES)) {
+      return List.of();
+    }
+    // Null means that the JDK has skipped a malformed extension.
+    return Optional.ofNullable(certificate.getSubjectAlternativeNames())
+        .orElseThrow(() -> new IOException("malformed alternative names"));
   }
 
-  private static boolean isWildcardFor(Element name, Element base) {
-    return name.tag == DNS && name.text().equals(base.text().replaceFirst("^[^.]+", "*"));
+  private List<byte[]> bases(int type) {
+    return bases.stream().filter(base -> base.tag == TAGS[type]).map(base -> base.content).toList();
   }
 
-  private static boolean contains(Element base, Element name) {
-    String text = name.text();
-    return switch (name.tag) {
-      case DNS -> isInDomain(text, base.text());
-      case URI_NAME -> isInDomain(host(text), base.text());
-      case EMAIL ->
-          text.equals(base.text())
-              || isInDomain(text.substring(text.lastIndexOf('@') + 1), base.text());
-      case ADDRESS -> isInNetwork(name.content, base.content);
-      case DIRECTORY -> isInDirectory(name, base);
-      default -> throw new IllegalArgumentException("unsupported type of name");
+  private boolean allows(int type, String name) throws IOException {
+    List<byte[]> ofType = bases(type);
+    if (ofType.isEmpty()) {
+      return true;
+    }
+    if (type == ADDRESS) {
+      return addresses(name).stream()
+          .allMatch(ip -> ofType.stream().anyMatch(base -> isInNetwork(ip, base)) == isPermitted);
+    }
+    if (type == DNS || type == URI_NAME || type == EMAIL) {
+      return ofType.stream().anyMatch(base -> matches(type, name, base)) == isPermitted;
+    }
+    if (isCritical) {
+      throw new IOException("unsupported type of name");
+    }
+    return true;
+  }
+
+  private boolean allowsDirectories() throws IOException {
+    List<byte[]> names = bases(DIRECTORY);
+    byte[][] subtrees = new byte[names.size()][];
+    for (int i = 0; i < subtrees.length; i++) {
+      if (names.get(i).length == 0) {
+        throw new IOException("no directory name, which the JDK would match with every name");
+      }
+      subtrees[i] = Der.sequence(Der.explicit(DIRECTORY, names.get(i)));
+    }
+    X509CertSelector selector = new X509CertSelector();
+    if (subtrees.length > 0) {
+      selector.setNameConstraints(Der.sequence(Der.explicit(isPermitted ? 0 : 1, subtrees)));
+    }
+    return selector.match(certificate);
+  }
+
+  private boolean matches(int type, String name, byte[] ascii) {
+    String base = new String(ascii, StandardCharsets.US_ASCII).toLowerCase(Locale.ROOT);
+    return switch (type) {
+      case DNS ->
+          isInDomain(name, base) || (!isPermitted && name.equals(base.replaceFirst("^[^.]+", "*")));
+      case URI_NAME -> isInDomain(host(name), base);
+      default -> name.equals(base) || isInDomain(name.substring(name.lastIndexOf('@') + 1), base);
     };
   }
 
@@ -109,64 +168,29 @@ final class NameConstraints {
         || relative.endsWith(domain.startsWith(".") ? domain : "." + domain);
   }
 
+  /** The JDK shows an IPv4-mapped IPv6 address as IPv4, so ask it which forms are present. */
+  private List<byte[]> addresses(String text) throws IOException {
+    byte[] address = HostName.address(text).orElseThrow(() -> new IOException("not an address"));
+    if (address.length > Integer.BYTES) {
+      return List.of(address);
+    }
+    byte[] mapped = Arrays.copyOf(IPV4_MAPPED, IPV4_MAPPED.length + address.length);
+    System.arraycopy(address, 0, mapped, IPV4_MAPPED.length, address.length);
+    return !has(mapped)
+        ? List.of(address)
+        : has(address) ? List.of(address, mapped) : List.of(mapped);
+  }
+
+  private boolean has(byte[] address) throws IOException {
+    X509CertSelector selector = new X509CertSelector();
+    selector.addSubjectAlternativeName(ADDRESS, Der.octets(address));
+    return selector.match(certificate);
+  }
+
   /** A network is an address followed by its mask. */
   private static boolean isInNetwork(byte[] address, byte[] network) {
     return network.length == 2 * address.length
         && IntStream.range(0, address.length)
             .allMatch(i -> ((address[i] ^ network[i]) & network[address.length + i]) == 0);
-  }
-
-  private static boolean isInDirectory(Element name, Element base) {
-    byte[][] prefix =
-        Element.first(name.content).children().stream()
-            .limit(Element.first(base.content).children().size())
-            .map(part -> Der.tagged(part.tag, part.content))
-            .toArray(byte[][]::new);
-    return new X500Principal(Der.sequence(prefix)).equals(new X500Principal(base.content));
-  }
-
-  private static List<Element> extension(X509Certificate certificate, String id) {
-    byte[] octets = certificate.getExtensionValue(id);
-    return octets == null ? List.of() : Element.first(Element.first(octets).content).children();
-  }
-
-  /** A DER element. */
-  private static final class Element {
-    final int tag;
-    final byte[] content;
-
-    Element(int tag, byte[] content) {
-      this.tag = tag;
-      this.content = content;
-    }
-
-    static Element first(byte[] der) {
-      return next(ByteBuffer.wrap(der));
-    }
-
-    private static Element next(ByteBuffer der) {
-      return new Element(der.duplicate().get() & 0xff, Der.content(der));
-    }
-
-    List<Element> children() {
-      List<Element> children = new ArrayList<>();
-      ByteBuffer der = ByteBuffer.wrap(content);
-      while (der.hasRemaining()) {
-        children.add(next(der));
-      }
-      return children;
-    }
-
-    String text() {
-      try {
-        return switch (tag) {
-          case ADDRESS -> InetAddress.getByAddress(content).getHostAddress();
-          case DIRECTORY -> new X500Principal(content).getName();
-          default -> new String(content, StandardCharsets.US_ASCII).toLowerCase(Locale.ROOT);
-        };
-      } catch (UnknownHostException wrongLength) {
-        throw new IllegalArgumentException(wrongLength);
-      }
-    }
   }
 }

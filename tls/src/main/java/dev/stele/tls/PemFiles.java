@@ -24,9 +24,12 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Certificates and keys as text files (PEM, RFC 7468). */
@@ -34,8 +37,8 @@ public final class PemFiles {
   /** The maximum file size. A larger file is not a certificate or key file. */
   static final int MAX_BYTES = 1 << 20;
 
-  private static final Pattern BLOCK =
-      Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
+  private static final Pattern HEADER = Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----");
+  private static final Pattern FOOTER = Pattern.compile("-----END ([A-Z0-9 ]+)(?=-----)");
   private static final String BEGIN = "-----BEGIN";
   private static final String CERTIFICATE = "CERTIFICATE";
   private static final Set<String> CERTIFICATES = Set.of(CERTIFICATE, "X509 CERTIFICATE", "PKCS7");
@@ -51,8 +54,9 @@ public final class PemFiles {
 
   /**
    * @param text the Base64 content
+   * @param end the offset after the footer
    */
-  private record Block(String type, String text) {
+  private record Block(String type, String text, int end) {
     byte[] content(Path file) throws CertificateProblem {
       try {
         return Base64.getMimeDecoder().decode(text);
@@ -90,13 +94,20 @@ public final class PemFiles {
 
   private static List<X509Certificate> decode(Path file, byte[] der) throws CertificateProblem {
     try {
-      return CertificateFactory.getInstance("X.509")
-          .generateCertificates(new ByteArrayInputStream(der))
-          .stream()
-          .map(X509Certificate.class::cast)
-          .toList();
-    } catch (CertificateException e) {
+      List<X509Certificate> certificates =
+          CertificateFactory.getInstance("X.509")
+              .generateCertificates(new ByteArrayInputStream(der))
+              .stream()
+              .map(X509Certificate.class::cast)
+              .toList();
+      // The JDK decodes names on first use, and reports some damage with unchecked exceptions.
+      certificates.forEach(CertificateName::hosts);
+      return certificates;
+    } catch (CertificateException | RuntimeException e) {
       throw new CertificateProblem(file + " has a damaged certificate: " + e.getMessage(), e);
+    } catch (StackOverflowError e) {
+      // Older updates of JDK 17 do not limit their recursion.
+      throw new CertificateProblem(file + " has a damaged certificate: it is nested too deeply");
     }
   }
 
@@ -148,18 +159,31 @@ public final class PemFiles {
 
   /** Whether a block has begun, but does not end. */
   static boolean isTruncated(byte[] bytes) {
-    String[] between = BLOCK.split(new String(bytes, StandardCharsets.ISO_8859_1), -1);
-    return between[between.length - 1]
+    int end = blocks(bytes).stream().mapToInt(Block::end).max().orElse(0);
+    return new String(bytes, end, bytes.length - end, StandardCharsets.ISO_8859_1)
         .lines()
         .anyMatch(line -> line.startsWith(BEGIN) || (!line.isEmpty() && BEGIN.startsWith(line)));
   }
 
   private static List<Block> blocks(byte[] bytes) {
-    return BLOCK
-        .matcher(new String(bytes, StandardCharsets.ISO_8859_1))
-        .results()
-        .map(found -> new Block(found.group(1), found.group(2)))
-        .toList();
+    String text = new String(bytes, StandardCharsets.ISO_8859_1);
+    // A search for the footer of each unfinished block would take quadratic time.
+    Map<String, Integer> lastFooters = new HashMap<>();
+    FOOTER.matcher(text).results().forEach(one -> lastFooters.put(one.group(1), one.start()));
+    List<Block> blocks = new ArrayList<>();
+    Matcher header = HEADER.matcher(text);
+    int from = 0;
+    while (header.find(from)) {
+      String type = header.group(1);
+      from = header.start() + 1;
+      if (lastFooters.getOrDefault(type, -1) >= header.end()) {
+        String footer = "-----END " + type + "-----";
+        int at = text.indexOf(footer, header.end());
+        from = at + footer.length();
+        blocks.add(new Block(type, text.substring(header.end(), at), from));
+      }
+    }
+    return blocks;
   }
 
   static byte[] read(Path file) throws CertificateProblem {

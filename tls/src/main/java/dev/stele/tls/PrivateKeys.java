@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
+import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.BufferUnderflowException;
-import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.NoSuchAlgorithmException;
@@ -36,10 +35,16 @@ final class PrivateKeys {
 
   private static final int EC_PARAMETERS = 0xa0;
 
+  /** The largest RSA key takes 10 KiB. The JDK needs quadratic time for some damaged input. */
+  static final int MAX_BYTES = 16 << 10;
+
   private PrivateKeys() {}
 
   /** Empty if the key is damaged or of a type that TLS cannot use. */
   static Optional<PrivateKey> pkcs8(byte[] der) {
+    if (der.length > MAX_BYTES) {
+      return Optional.empty();
+    }
     for (String algorithm : ALGORITHMS) {
       try {
         return Optional.of(
@@ -59,16 +64,13 @@ final class PrivateKeys {
   /** An {@code EC PRIVATE KEY} (RFC 5915, section 3), whose third field names its curve. */
   static Optional<PrivateKey> sec1(byte[] der) {
     try {
-      ByteBuffer fields = ByteBuffer.wrap(Der.content(ByteBuffer.wrap(der)));
-      while (fields.hasRemaining()) {
-        int tag = fields.get(fields.position()) & 0xff;
-        byte[] field = Der.content(fields);
-        if (tag == EC_PARAMETERS) {
-          byte[] algorithm = Der.sequence(EC_PUBLIC_KEY, field);
+      for (DerElement field : DerElement.first(der).children()) {
+        if (field.tag == EC_PARAMETERS) {
+          byte[] algorithm = Der.sequence(EC_PUBLIC_KEY, field.content);
           return pkcs8(Der.sequence(VERSION_0, algorithm, Der.octets(der)));
         }
       }
-    } catch (BufferUnderflowException truncated) {
+    } catch (IOException malformed) {
       // Reported like any other damage.
     }
     return Optional.empty();

@@ -30,6 +30,8 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,6 +39,7 @@ import java.security.cert.X509Certificate;
 import java.security.interfaces.ECPublicKey;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -44,6 +47,8 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import javax.net.SocketFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -258,6 +263,31 @@ final class MutatedCredentialsTest {
             .isIn(SERVED, REJECTED);
       }
     }
+  }
+
+  /** Older updates of JDK 17 overflow the stack when they parse this. */
+  @Test
+  void deeplyNestedCertificateEndsOnlyItsConnection() throws Exception {
+    SSLEngine client = SSLContext.getDefault().createSSLEngine();
+    client.setUseClientMode(true);
+    // TLS 1.2 sends certificates in plaintext.
+    client.setEnabledProtocols(new String[] {"TLSv1.2"});
+    ByteBuffer hello = ByteBuffer.allocate(client.getSession().getPacketBufferSize());
+    client.wrap(ByteBuffer.allocate(0), hello);
+    int bytes = 16_000;
+    String record =
+        "160303%04x0b%06x%06x%06x".formatted(bytes + 10, bytes + 6, bytes + 3, bytes)
+            + "3080".repeat(bytes / 2);
+    try (Socket socket = new Socket("127.0.0.1", config.api().listen().port())) {
+      socket.setSoTimeout(30_000);
+      socket.getOutputStream().write(hello.array(), 0, hello.position());
+      assertThat(socket.getInputStream().read()).as("a handshake record").isEqualTo(0x16);
+      socket.getOutputStream().write(HexFormat.of().parseHex(record));
+      assertThat(socket.getInputStream().readAllBytes()).isNotEmpty();
+    }
+    disconnect();
+    connect();
+    assertThat(outcomes(TOKEN)).isEqualTo(SERVED);
   }
 
   @Test
