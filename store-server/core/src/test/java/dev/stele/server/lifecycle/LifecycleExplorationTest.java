@@ -3,6 +3,8 @@ package dev.stele.server.lifecycle;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.lifecycle.model.CopyMutant;
+import dev.stele.server.lifecycle.model.CopySampling;
 import dev.stele.server.lifecycle.model.Exploration;
 import dev.stele.server.lifecycle.model.Limit;
 import dev.stele.server.lifecycle.model.OldBehavior;
@@ -15,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,12 +33,16 @@ import org.junit.jupiter.params.provider.CsvSource;
  * <p>With up to two accidents, the other steps run in every order. With three, Raft's steps run
  * first, then repairs, then peer queries, and the faults end in any order once no step remains.
  * Five nodes run in random order, with a step for each message. Except with three accidents, a node
- * can also move, with or without its disk, be copied, or get an empty duplicate. A violation prints
- * a counterexample with the fewest accidents and steps.
+ * can also move, with or without its disk, or get an empty duplicate. A violation prints a
+ * counterexample with the fewest accidents and steps.
+ *
+ * <p>Clones and reverts need terms and concurrent leaders, so they have walks of their own: up to
+ * three copies in 60 steps, among crashes, lost messages, additions and changes of address.
  */
 final class LifecycleExplorationTest {
   private static final Path DOCS = Path.of("../../docs");
   private static final Scenario THREE = Scenario.of(3);
+  private static final long COPY_SEED = 1;
 
   private static Exploration.Result explore(String name, Scenario scenario, int accidents) {
     Exploration.Result result = Exploration.of(scenario, accidents);
@@ -128,5 +135,42 @@ final class LifecycleExplorationTest {
     int walks = 150 * Integer.getInteger("simulations", 1);
 
     assertThat(Sampling.of(five, 4, walks, Seeds.ofRun())).isEmpty();
+  }
+
+  @ParameterizedTest(name = "{0} members, of which {1} found the cluster")
+  @CsvSource({"3, 3, 8000", "3, 1, 8000", "3, 2, 2000", "5, 5, 2000", "5, 1, 2000"})
+  void theRulesHoldAfterClonesAndReverts(int size, int founders, int walks) {
+    int simulations = Integer.getInteger("simulations", 1);
+    // Walks of this number meet rare situations only by chance, which must not fail other changes.
+    long seed = simulations > 1 ? Seeds.ofRun() : COPY_SEED;
+
+    CopySampling.Result result =
+        new CopySampling(size, founders, null).run(walks * simulations, seed);
+
+    assertThat(result.counterexample()).isEmpty();
+    assertThat(result.limits()).containsExactly(Limit.UNWITNESSED_COPY);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "LAGGING_NODE_VOTES, 3, a leader lacks an acknowledged write",
+    "LAGGING_NODE_CAMPAIGNS, 3, a leader lacks an acknowledged write",
+    "NODE_VOTES_BEFORE_IT_ASKS, 3, a leader lacks an acknowledged write",
+    "EVIDENCE_IS_NOT_SAVED, 3, a leader lacks an acknowledged write",
+    "CLONE_CAMPAIGNS, 3, a clone that no peer calls is elected",
+    "DEPOSED_LEADER_IS_FOLLOWED, 3, two leaders acknowledge writes",
+    "RIVAL_IS_IGNORED, 1, two leaders that are in contact keep serving",
+    "UNREACHABLE_LEADER_STAYS, 3, a leader that no member reaches does not give way",
+    "ORIGINAL_YIELDS_TO_ITS_CLONE, 3, a real member is quarantined",
+    "ONLY_VOTER_CALLS_ANYONE, 1, a real member is quarantined",
+    "REVERTED_FOLLOWER_IS_REFUSED, 3, a member does not catch up"
+  })
+  void eachMutantOfTheRuleForCopiesHasACounterexample(
+      CopyMutant mutant, int founders, String rule) {
+    Optional<String> counterexample =
+        new CopySampling(3, founders, mutant).violating(rule, 200_000, COPY_SEED);
+
+    System.out.println(mutant + ": " + counterexample.orElse("none"));
+    assertThat(counterexample).isPresent();
   }
 }

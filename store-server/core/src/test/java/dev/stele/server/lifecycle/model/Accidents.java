@@ -4,7 +4,6 @@ package dev.stele.server.lifecycle.model;
 import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Damage;
 import dev.stele.server.lifecycle.Event;
-import dev.stele.server.lifecycle.MoveRules;
 import dev.stele.server.lifecycle.State;
 import java.util.List;
 
@@ -38,7 +37,6 @@ record Accidents(World world) {
 
       case ROLL_BACK -> rollBack(at);
       case MOVE -> move(at);
-      case CLONE -> copy(at);
       case RESCHEDULE -> reschedule(at);
       case DUPLICATE -> duplicate(at);
       case RETURN -> comeBack(at);
@@ -68,19 +66,6 @@ record Accidents(World world) {
     }
   }
 
-  /** The copy stops before it takes part, so it needs no place in the world. */
-  private void copy(int at) {
-    Node node = world.nodes[at];
-    int leader = node.isOpen() ? new RaftModel(world).leaderOf(at) : Config.NONE;
-    if (leader != Config.NONE
-        && (new LeaderModel(world, leader).acceptsCopy(at)
-            || MoveRules.beside(node.instance(at, true), true, node.instance(at, false)).isEmpty()
-            || MoveRules.beside(node.instance(at, false), false, node.instance(at, true))
-                .isPresent())) {
-      world.violate("a copy displaces a running node");
-    }
-  }
-
   private void reschedule(int at) {
     Node node = world.nodes[at];
     // A node that was added lists only itself, so at a new address it could call nobody.
@@ -93,7 +78,7 @@ record Accidents(World world) {
     }
   }
 
-  /** The duplicate must never take part, so it needs no place in the world either. */
+  /** The duplicate must never take part, so it needs no place in the world. */
   private void duplicate(int at) {
     boolean runs = world.nodes[at].isOpen() && world.nodes[at].state().usesRaft();
     int leader = runs ? new RaftModel(world).leaderOf(at) : Config.NONE;
@@ -147,6 +132,9 @@ record Accidents(World world) {
     world.nodes[at] = world.nodes[at].down(around.shelf()).with(around.shelved(null));
   }
 
+  /**
+   * A revert that no peer witnesses, for what it does to repairs. {@link CopyWorld} has the others.
+   */
   private void rollBack(int at) {
     Disk disk = world.nodes[at].disk();
     Log log = disk.raft().log();
@@ -154,7 +142,7 @@ record Accidents(World world) {
       Disk.Raft earlier =
           disk.raft().with(log.previous, Math.min(disk.raft().commit(), log.length - 1));
       world.nodes[at] = world.nodes[at].down(new Disk(disk.markers(), earlier));
-      world.note(Limit.ROLLED_BACK_DISK);
+      world.note(Limit.UNWITNESSED_COPY);
     }
   }
 

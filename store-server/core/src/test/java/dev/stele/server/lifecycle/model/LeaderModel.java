@@ -92,13 +92,6 @@ final class LeaderModel {
     }
   }
 
-  /** Whether it would give the place of {@code node}, whose API it cannot call, to a copy. */
-  boolean acceptsCopy(int node) {
-    return MoveRules.objection(
-            world.nodes[node].instance(node, true), Optional.empty(), -1, situation())
-        .isEmpty();
-  }
-
   private boolean has(OldBehavior mutant) {
     return world.model.scenario.behaviors().contains(mutant);
   }
@@ -134,7 +127,7 @@ final class LeaderModel {
     }
   }
 
-  /** The same question as {@link #acceptsCopy}, for a process without data. */
+  /** Whether it would give the place of {@code node} to a process without data. */
   boolean acceptsDuplicate(int node) {
     Situation now = situation(has(OldBehavior.CLAIM_DISPLACES_A_LIVE_MEMBER) ? 1 << node : 0, 0);
     MoveRules.Instance duplicate =

@@ -10,8 +10,11 @@ public enum Limit {
    * second had all of them or was extended.
    */
   AMBIGUOUS_AGE,
-  /** A disk that is put back to an earlier state has forgotten writes that it acknowledged. */
-  ROLLED_BACK_DISK,
+  /**
+   * A clone or a reverted node is part of a quorum, and no answer has shown it what it has
+   * forgotten. {@link CopyRules} has the exact condition.
+   */
+  UNWITNESSED_COPY,
   /** A majority of the voters has lost its data, or one of at most two. */
   LOST_QUORUM,
   /** A restore drops later writes, and cannot stop a quorum of the old cluster. */

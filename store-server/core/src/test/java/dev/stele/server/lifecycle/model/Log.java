@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A Raft log that is not empty. Equal logs are the same object. Leaders of one history never
- * overlap in the model, so the order of terms and indexes is the order of appends, which a stamp
- * records.
+ * overlap in a {@link World}, so the order of terms and indexes is the order of appends, which a
+ * stamp records. In a {@link CopyWorld}, the stamp contains the term.
  */
 final class Log {
   final @Nullable Log previous;
@@ -58,6 +58,21 @@ final class Log {
 
   static boolean contains(@Nullable Log log, @Nullable Log prefix) {
     return prefix == null || prefix(log, prefix.length) == prefix;
+  }
+
+  /** The longest prefix of both. */
+  static @Nullable Log common(@Nullable Log one, @Nullable Log other) {
+    Log at = one == null || other == null ? null : prefix(one, other.length);
+    Log twin = at == null ? null : prefix(other, at.length);
+    while (at != twin) {
+      at = at.previous;
+      twin = twin.previous;
+    }
+    return at;
+  }
+
+  static @Nullable Log longer(@Nullable Log one, @Nullable Log other) {
+    return one == null || (other != null && other.length > one.length) ? other : one;
   }
 
   static int stamp(@Nullable Log log) {

@@ -23,7 +23,7 @@ record Rules(World world) {
     if (!Log.contains(log, world.acknowledged(log.history))) {
       world.violateUnless(
           "a leader lacks an acknowledged write",
-          Limit.ROLLED_BACK_DISK,
+          Limit.UNWITNESSED_COPY,
           Limit.BLIND_FOUNDING,
           Limit.OLD_RELEASE);
     }
@@ -85,7 +85,7 @@ record Rules(World world) {
       }
     } else if (next instanceof State.Removed && !wasRemoved(self, own.history)) {
       world.violateUnless(
-          "a member takes itself for removed", Limit.ROLLED_BACK_DISK, Limit.BLIND_FOUNDING);
+          "a member takes itself for removed", Limit.UNWITNESSED_COPY, Limit.BLIND_FOUNDING);
     }
   }
 
@@ -152,7 +152,7 @@ record Rules(World world) {
     if (data.sawConflict()) {
       world.violateUnless(rule, Limit.OLD_RELEASE);
     } else {
-      world.violateUnless(rule, Limit.ROLLED_BACK_DISK, Limit.BLIND_FOUNDING, Limit.RESTORE);
+      world.violateUnless(rule, Limit.UNWITNESSED_COPY, Limit.BLIND_FOUNDING, Limit.RESTORE);
     }
   }
 
@@ -181,7 +181,7 @@ record Rules(World world) {
     Arrays.setAll(
         withData, it -> node(it).log() == null ? Config.NONE : node(it).disk().incarnation());
     if (!node(leader).log().config.isQuorum(withData)) {
-      world.violateUnless("the voters with data are no quorum", Limit.ROLLED_BACK_DISK);
+      world.violateUnless("the voters with data are no quorum", Limit.UNWITNESSED_COPY);
     }
   }
 
@@ -214,7 +214,7 @@ record Rules(World world) {
         world.violateUnless(
             "all nodes are ready, but the loss of " + Config.id(lost) + " would lose the quorum",
             Limit.OLD_RELEASE,
-            Limit.ROLLED_BACK_DISK);
+            Limit.UNWITNESSED_COPY);
       }
     }
   }
@@ -256,7 +256,7 @@ record Rules(World world) {
       }
     }
     if (best == Config.NONE) {
-      world.violateUnless("the cluster has no leader", Limit.LOST_QUORUM, Limit.ROLLED_BACK_DISK);
+      world.violateUnless("the cluster has no leader", Limit.LOST_QUORUM, Limit.UNWITNESSED_COPY);
     }
   }
 
@@ -307,7 +307,7 @@ record Rules(World world) {
       }
       world.violateUnless(
           "a quorum does not heal " + Config.id(member),
-          Limit.ROLLED_BACK_DISK,
+          Limit.UNWITNESSED_COPY,
           Limit.AMBIGUOUS_AGE);
     }
   }

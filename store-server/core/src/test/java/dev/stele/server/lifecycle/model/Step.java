@@ -35,7 +35,6 @@ record Step(Kind kind, int node, int other, int crashAfter) {
     // These are left out of the deepest exploration.
     REOPEN("reopens to install a snapshot"),
     MOVE("restarts at another address"),
-    CLONE("is copied, and the copy starts at another address"),
     RESCHEDULE("restarts on an empty disk at another address, which no other settings get"),
     DUPLICATE("keeps running, and its id starts on an empty disk at another address"),
     FAIL_TO_OPEN("restarts, and finds its log damaged"),

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lifecycle.model;
+
+import dev.stele.server.lifecycle.Damage;
+import dev.stele.server.lifecycle.Evidence;
+import dev.stele.server.lifecycle.Testimony;
+import dev.stele.server.lifecycle.Testimony.Found;
+import dev.stele.server.port.LogPosition;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Feeds the product's {@link Evidence} and obeys it, as {@code Inquiry}, {@code PeerWitness} and
+ * {@code CopyGuard} do.
+ */
+record CopyEvidence(CopyWorld world) {
+  private static final List<String> IDS = List.of("n0", "n1", "n2", "n3", "n4");
+
+  /** Between two questions. */
+  private static final long PERIOD_MILLIS = 2_000;
+
+  private boolean has(CopyMutant mutant) {
+    return world.mutant == mutant;
+  }
+
+  private static LogPosition position(@Nullable Log log) {
+    return log == null ? LogPosition.NONE : new LogPosition(CopyWorld.term(log), log.length);
+  }
+
+  private static long index(@Nullable Log log) {
+    return position(log).index();
+  }
+
+  private Evidence.Own own(Machine machine) {
+    List<String> voters = new ArrayList<>(world.size);
+    for (int member = 0; member < world.size; member++) {
+      if (machine.countsVoteOf(member)) {
+        voters.add(IDS.get(member));
+      }
+    }
+    Log log = machine.log;
+    return new Evidence.Own(
+        IDS.get(machine.member),
+        voters,
+        machine.leads(),
+        position(log),
+        index -> index > index(log) ? 0 : CopyWorld.term(Log.prefix(log, (int) index)));
+  }
+
+  /** Whether a node keeps asking. */
+  boolean asks(Machine machine, boolean follows) {
+    return !follows || machine.evidence.isInDoubt(own(machine));
+  }
+
+  /**
+   * Asks each peer.
+   *
+   * @param callsBack false if the peers' calls to the member's address are lost
+   */
+  void ask(Machine asker, IntPredicate reaches, boolean callsBack) {
+    Evidence.Own own = own(asker);
+    for (int member = 0; member < world.size; member++) {
+      if (member != asker.member && asker.lists(member)) {
+        Machine peer = reaches.test(member) ? world.callee(asker, member) : null;
+        Testimony testimony = peer == null ? Testimony.SILENCE : testimony(peer, asker, callsBack);
+        asker.evidence = asker.evidence.answered(own, IDS.get(member), testimony, PERIOD_MILLIS);
+        world.rules.answered(asker, member, peer);
+      }
+    }
+    asker.evidence = asker.evidence.asked();
+    asker.answers.areComplete = true;
+    maintain(asker);
+  }
+
+  /** What a node does several times a second. */
+  void maintain(Machine machine) {
+    Evidence.Own own = own(machine);
+    boolean saves = machine.evidence.isReverted(own) && !has(CopyMutant.EVIDENCE_IS_NOT_SAVED);
+    machine.saved = saves ? machine.evidence.acknowledged() : LogPosition.NONE;
+    machine.evidence.damage(own).ifPresent(damage -> world.rules.quarantine(machine, damage));
+  }
+
+  private Testimony testimony(Machine peer, Machine asker, boolean callsBack) {
+    Optional<LogPosition> last = Optional.of(position(peer.log));
+    int voters = peer.log == null || peer.log.config.isJoint() ? 0 : peer.voters();
+    if (!peer.lists(asker.member)) {
+      return new Testimony(
+          last, LogPosition.NONE, LogPosition.NONE, 0, Found.UNCHECKED, LogPosition.NONE);
+    }
+    Machine found = callsBack ? world.callee(peer, asker.member) : null;
+    Machine clone = world.spare(asker.member);
+    if (has(CopyMutant.ORIGINAL_YIELDS_TO_ITS_CLONE) && clone.takesPart()) {
+      found = clone;
+    }
+    // A peer knows only the index, unless it has committed that itself.
+    long remembered = index(peer.remembered[asker.member]);
+    long term = remembered > peer.commit ? 0 : own(peer).termAt().applyAsLong(remembered);
+    return new Testimony(
+        last,
+        position(peer.committed()),
+        new LogPosition(term, remembered),
+        voters,
+        found(peer, asker, found),
+        position(found == null ? null : found.log));
+  }
+
+  private Found found(Machine peer, Machine asker, @Nullable Machine found) {
+    if (found == asker) {
+      return Found.SELF;
+    }
+    boolean missedMove =
+        asker.isSpare
+            && asker.log.config.at(asker.member).moved()
+            && world.addressed(peer, asker.member) != asker
+            && peer.length() < asker.log.configIndex;
+    return missedMove ? Found.UNCHECKED : found == null ? Found.NOBODY : Found.TWIN;
+  }
+
+  boolean mayCampaign(Machine machine) {
+    Evidence.Own own = own(machine);
+    Evidence known = machine.evidence;
+    if (has(CopyMutant.LAGGING_NODE_CAMPAIGNS)) {
+      return known.hasAsked() && known.isReached() && known.twinWitness().isEmpty();
+    }
+    if (has(CopyMutant.CLONE_CAMPAIGNS)) {
+      return known.objectionToVote(own, own.last()).isEmpty();
+    }
+    // Ratis elects an only voter without a request that the transport could refuse.
+    return machine.voters() == 1 || known.mayCampaign(own);
+  }
+
+  boolean admitsVote(Machine voter, Machine candidate) {
+    voter.evidence = voter.evidence.called();
+    Evidence known = voter.evidence;
+    if (has(CopyMutant.NODE_VOTES_BEFORE_IT_ASKS)) {
+      known = known.asked();
+    }
+    return has(CopyMutant.LAGGING_NODE_VOTES)
+        ? known.hasAsked()
+        : known.objectionToVote(own(voter), position(candidate.log)).isEmpty();
+  }
+
+  boolean admitsAppend(Machine follower, Machine leader) {
+    if (!leader.evidence.mayAppend(own(leader), IDS.get(follower.member))
+        && !has(CopyMutant.ONLY_VOTER_CALLS_ANYONE)) {
+      return false;
+    }
+    world.rules.calls(leader, follower);
+    follower.evidence = follower.evidence.called();
+    if (CopyWorld.term(follower.committed()) == leader.term
+        && follower.term == leader.term
+        && follower.leader != Config.NONE
+        && follower.leader != leader.member) {
+      rival(follower, leader).ifPresent(damage -> world.rules.quarantine(follower, damage));
+      return false;
+    }
+    return !(has(CopyMutant.REVERTED_FOLLOWER_IS_REFUSED)
+        && follower.evidence.isReverted(own(follower)));
+  }
+
+  private Optional<Damage> rival(Machine receiver, Machine sender) {
+    return receiver.leads() && !has(CopyMutant.RIVAL_IS_IGNORED)
+        ? Evidence.rival(
+            IDS.get(sender.member),
+            index(sender.committed()),
+            index(receiver.remembered[sender.member]),
+            receiver.commit)
+        : Optional.empty();
+  }
+
+  /** Whether the node accepts a leader that its own term and log allow. */
+  boolean follows(Machine follower, Machine leader) {
+    if (follower.evidence.isDeposed(leader.term) && !has(CopyMutant.DEPOSED_LEADER_IS_FOLLOWED)) {
+      return false;
+    }
+    boolean isCaughtUp =
+        CopyWorld.term(follower.committed()) == leader.term && follower.commit >= leader.commit;
+    long remembered = Math.min(leader.commit, index(leader.remembered[follower.member]));
+    follower.evidence = follower.evidence.followed(isCaughtUp, remembered);
+    world.rules.followed(follower, leader);
+    return true;
+  }
+
+  boolean givesWay(Machine leader) {
+    return leader.evidence.givesWay(own(leader)) && !has(CopyMutant.UNREACHABLE_LEADER_STAYS);
+  }
+}
