@@ -2,26 +2,33 @@
 package dev.stele.cli.etcd;
 
 import dev.stele.cli.Terminal;
+import dev.stele.server.api.etcd.member.PeerSchemes;
 import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.MemberHosts;
 import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.RevisionScale;
 import dev.stele.server.maintenance.CompactionPolicy;
+import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsFiles;
+import dev.stele.tls.TlsPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -76,7 +83,7 @@ final class EtcdFlagSettings {
     tls.settings().forEach(this::set);
     if (peerUrl.isEncrypted() && !hasSecret()) {
       // With tls.mode require, only a peer certificate lets a caller use it.
-      set("cluster.secret", "peer-certificates-authenticate-the-nodes");
+      set("cluster.secret", PeerSchemes.PUBLIC_SECRET);
     }
     hostWhitelist(clients);
     discovery();
@@ -113,7 +120,7 @@ final class EtcdFlagSettings {
     return directory.resolve(flags.get("data-dir", name() + ".etcd")).resolve("member");
   }
 
-  /** The files with which this node calls its peers; empty without TLS. */
+  /** The files with which this node calls its peers. With http, they may be unusable. */
   Optional<TlsFiles> peerFiles() {
     return tls.peerFiles();
   }
@@ -139,9 +146,18 @@ final class EtcdFlagSettings {
           "listen-peer-urls",
           "has no TLS, so the members need a shared secret: set "
               + SECRET
-              + " to the same 16 or more characters on each");
+              + " to the same 16 or more characters on each"
+              + (peerFiles().isPresent()
+                  ? ". If they run with https and without one, first " + PeerSchemes.SECRET_STEPS
+                  : ""));
     }
     List<String> all = new ArrayList<>(overrides);
+    List<String> unusable = new ArrayList<>();
+    if (!peerUrl.isEncrypted() && hasUsablePeerFiles(member, unusable::add)) {
+      // Peers with https use TLS for all their connections, also with this member.
+      all.remove("tls.mode=off");
+      tls.peerSettings("allow").forEach((key, value) -> all.add(key + "=" + value));
+    }
     all.addAll(member.settings());
     List<String> ignored = overridden(all);
     // No warning for this one: the container image always sets its variable.
@@ -151,7 +167,28 @@ final class EtcdFlagSettings {
     return new LoadedConfig(
         loaded.config(),
         loaded.values(),
-        Stream.of(notes, ignored, loaded.warnings()).flatMap(List::stream).toList());
+        Stream.of(notes, unusable, ignored, loaded.warnings()).flatMap(List::stream).toList());
+  }
+
+  /** Releases up to 1.1.0 ignore these files with http, so a bad one must not prevent the start. */
+  private boolean hasUsablePeerFiles(EtcdMember member, Consumer<String> warnings) {
+    if (peerFiles().isEmpty()) {
+      return false;
+    }
+    try {
+      TlsContext.ofHostNode(
+          peerFiles().get(),
+          environment.get("STELE_CLUSTER_NAME"),
+          member.id(),
+          new MemberHosts(member.nodes()),
+          TlsPolicy.DEFAULT,
+          Clock.systemUTC());
+      return true;
+    } catch (CertificateProblem e) {
+      warnings.accept(
+          "peer connections have no TLS, so no member can have https, because " + e.getMessage());
+      return false;
+    }
   }
 
   /** A warning for each variable that {@code settings} contradict. */
@@ -176,7 +213,10 @@ final class EtcdFlagSettings {
   private void peerListener() {
     if (peerListener.isEncrypted() != peerUrl.isEncrypted()) {
       throw EtcdFlags.invalid(
-          "listen-peer-urls", "must have the scheme of the peer URL " + peerUrl);
+          "listen-peer-urls",
+          "must have the scheme of the peer URL "
+              + peerUrl
+              + ": change it together with --initial-advertise-peer-urls");
     }
     if (flags.urls("listen-peer-urls").size() > 1
         || flags.urls("initial-advertise-peer-urls").size() > 1) {

@@ -38,7 +38,11 @@ final class EtcdTlsFlags {
       refuseUnsupported("peer-", "peer", warnings);
       peers();
     } else {
-      warnOfUnused("peer-", "peer", warnings);
+      if (hasPeerFiles()) {
+        peerFiles = Optional.of(readPeerFiles());
+      } else {
+        warnOfUnused("peer-", "peer", warnings);
+      }
       set("tls.mode", "off");
       set("raft.allow-unauthenticated-network", true);
     }
@@ -55,7 +59,7 @@ final class EtcdTlsFlags {
     return settings;
   }
 
-  /** The files with which this node calls its peers; empty without TLS. */
+  /** The files with which this node calls its peers. With http, they may be unusable. */
   Optional<TlsFiles> peerFiles() {
     return peerFiles;
   }
@@ -63,15 +67,33 @@ final class EtcdTlsFlags {
   private void peers() {
     // Only validated: peers always present certificates.
     flags.isOn("peer-client-cert-auth");
-    Path ca = file("peer-trusted-ca-file");
-    Path certificate = file("peer-cert-file");
-    Path key = file("peer-key-file");
-    peerFiles =
-        Optional.of(new TlsFiles(ca, Optional.of(certificate), Optional.of(key), Optional.empty()));
-    set("tls.mode", "require");
-    set("tls.ca", ca);
-    set("tls.cert", certificate);
-    set("tls.key", key);
+    peerFiles = Optional.of(readPeerFiles());
+    settings.putAll(peerSettings("require"));
+  }
+
+  /** Stele must not accept a certificate that a restriction would exclude. */
+  private boolean hasPeerFiles() {
+    return Stream.of("peer-cert-file", "peer-key-file", "peer-trusted-ca-file")
+            .allMatch(this::isSet)
+        && restrictions("peer").stream().noneMatch(this::isSet);
+  }
+
+  private TlsFiles readPeerFiles() {
+    return new TlsFiles(
+        file("peer-trusted-ca-file"),
+        Optional.of(file("peer-cert-file")),
+        Optional.of(file("peer-key-file")),
+        Optional.empty());
+  }
+
+  /** The settings that use {@link #peerFiles} with this {@code tls.mode}. */
+  Map<String, String> peerSettings(String mode) {
+    Map<String, String> peers = new LinkedHashMap<>();
+    peers.put("tls.mode", mode);
+    peers.put("tls.ca", file("peer-trusted-ca-file").toString());
+    peers.put("tls.cert", file("peer-cert-file").toString());
+    peers.put("tls.key", file("peer-key-file").toString());
+    return peers;
   }
 
   private void clients(boolean hasPeerTls) {

@@ -17,7 +17,6 @@ import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.HostNodeIds;
 import dev.stele.tls.HostResolver;
 import dev.stele.tls.TlsContext;
-import dev.stele.tls.TlsFiles;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
@@ -33,6 +32,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -85,13 +85,21 @@ final class MemberLookup {
         // A member with several URLs. Only the first is used.
         continue;
       }
-      if (url.isEncrypted() != own.isEncrypted() || members.containsValue(url)) {
+      if (members.values().stream().anyMatch(other -> other.address().equals(url.address()))) {
+        throw EtcdFlags.invalid(flag, "needs a distinct URL for each name, but has " + entry);
+      }
+      if (url.isEncrypted() && settings.peerFiles().isEmpty()) {
         throw EtcdFlags.invalid(
-            flag, "needs a distinct URL for each name, all with the same scheme, but has " + entry);
+            flag,
+            "has "
+                + entry
+                + ", so this member needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
       }
       members.put(name, url);
     }
-    if (!own.equals(members.get(settings.name()))) {
+    // The list keeps the scheme with which the cluster was formed.
+    PeerUrl listed = members.get(settings.name());
+    if (listed == null || !listed.address().equals(own.address())) {
       throw EtcdFlags.invalid(
           flag,
           "must have "
@@ -214,45 +222,55 @@ final class MemberLookup {
   }
 
   private MemberIdentity ask(List<PeerUrl> peers) throws IOException {
-    ChannelCredentials credentials = InsecureChannelCredentials.create();
-    if (settings.peerFiles().isPresent() && !peers.isEmpty()) {
-      TlsContext tls = clientOf(settings.peerFiles().get());
-      credentials =
-          TlsChannelCredentials.newBuilder()
-              .keyManager(tls.keys())
-              .trustManager(tls.servers())
-              .build();
-    }
+    Optional<ChannelCredentials> tls = peers.isEmpty() ? Optional.empty() : tlsCredentials();
     List<MemberIdentity.Roster> known = new ArrayList<>();
     for (PeerUrl peer : peers) {
-      if (!peer.address().equals(own.address())) {
-        known.add(roster(ask(peer, credentials)));
+      if (peer.address().equals(own.address())) {
+        continue;
       }
+      // TLS comes first, because the peer may have moved to https since the list was written.
+      Optional<EtcdRosterResponse> response = tls.flatMap(credentials -> ask(peer, credentials));
+      if (response.isEmpty() && !own.isEncrypted() && !peer.isEncrypted()) {
+        response = ask(peer, InsecureChannelCredentials.create());
+      }
+      known.add(roster(response.orElse(EtcdRosterResponse.getDefaultInstance())));
     }
     return new MemberIdentity(own.address(), known);
   }
 
-  private static TlsContext clientOf(TlsFiles files) {
+  private Optional<ChannelCredentials> tlsCredentials() {
+    if (settings.peerFiles().isEmpty()) {
+      return Optional.empty();
+    }
     try {
-      return TlsContext.ofClient(files);
+      TlsContext tls = TlsContext.ofClient(settings.peerFiles().get());
+      return Optional.of(
+          TlsChannelCredentials.newBuilder()
+              .keyManager(tls.keys())
+              .trustManager(tls.servers())
+              .build());
     } catch (CertificateProblem e) {
-      throw EtcdFlags.invalid("peer-cert-file", "cannot be used: " + e.getMessage());
+      if (own.isEncrypted() || all.stream().anyMatch(PeerUrl::isEncrypted)) {
+        throw EtcdFlags.invalid("peer-cert-file", "cannot be used: " + e.getMessage());
+      }
+      return Optional.empty();
     }
   }
 
-  private EtcdRosterResponse ask(PeerUrl peer, ChannelCredentials credentials) {
+  private Optional<EtcdRosterResponse> ask(PeerUrl peer, ChannelCredentials credentials) {
     ManagedChannel channel =
         Grpc.newChannelBuilder(HostResolverProvider.target(peer.node("peer")), credentials)
             .proxyDetector(address -> null)
             .disableServiceConfigLookUp()
             .build();
     try {
-      return EtcdRosterGrpc.newBlockingStub(channel)
-          .withDeadlineAfter(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-          .list(EtcdRosterRequest.getDefaultInstance());
+      return Optional.of(
+          EtcdRosterGrpc.newBlockingStub(channel)
+              .withDeadlineAfter(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+              .list(EtcdRosterRequest.getDefaultInstance()));
     } catch (StatusRuntimeException e) {
       failures.put(peer.apiAddress(), PeerClient.describe(e.getStatus()));
-      return EtcdRosterResponse.getDefaultInstance();
+      return Optional.empty();
     } finally {
       channel.shutdownNow();
     }

@@ -10,16 +10,15 @@ import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.net.TlsProbe;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Membership.Nodes;
-import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.StateStore;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.EtcdTls;
-import dev.stele.tls.HostResolver;
 import dev.stele.tls.TlsContext;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -34,7 +33,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
-import javax.net.ssl.SSLException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,7 +46,6 @@ final class CredentialRefresh implements AutoCloseable {
   /** How often to check for permission changes, which may deny the node's certificate. */
   private static final Duration TICK = Duration.ofSeconds(1);
 
-  private static final Duration TRY_TIMEOUT = Duration.ofSeconds(1);
   private static final Logger log = LoggerFactory.getLogger(CredentialRefresh.class);
 
   private final String selfId;
@@ -164,8 +161,18 @@ final class CredentialRefresh implements AutoCloseable {
     context
         .warning()
         .ifPresent(why -> log.atWarn().addKeyValue("node", config.node().id()).log(why));
-    NodeTls tls = NodeTls.of(own.mode(), context, etcd(config, Optional.of(context)));
+    boolean isEtcdMember = !config.etcd().name().isEmpty();
+    // With an http peer URL, the peer certificates change nothing for etcd's clients.
+    boolean isForPeersOnly = isEtcdMember && own.mode() == Mode.ALLOW && config.etcd().hasOwnTls();
+    NodeTls tls =
+        NodeTls.of(
+            own.mode(),
+            context,
+            etcd(config, isForPeersOnly ? Optional.empty() : Optional.of(context)));
     tls.useHosts(hosts);
+    if (isEtcdMember) {
+      tls.beEtcdMember(id);
+    }
     if (config.relay().isOn()) {
       tls.alwaysCallWithTls();
     }
@@ -242,8 +249,9 @@ final class CredentialRefresh implements AutoCloseable {
       refreshCertificates();
     }
     checkAnonymousAccess();
-    if (isDue && tls.mode() == Mode.ALLOW) {
-      tls.context().ifPresent(this::probe);
+    if (tls.mode() == Mode.ALLOW) {
+      new TlsProbe(selfId, tls)
+          .run(cluster.nodes().stream().filter(node -> isDue || tls.awaitsProbe(node)).toList());
     }
     return TICK.toNanos();
   }
@@ -306,46 +314,6 @@ final class CredentialRefresh implements AutoCloseable {
         .or(() -> tls.etcd().flatMap(EtcdTls::alarm))
         .ifPresentOrElse(
             why -> alarms.raise(Alarm.CERTIFICATE, why), () -> alarms.clear(Alarm.CERTIFICATE));
-  }
-
-  private void probe(TlsContext own) {
-    cluster.nodes().stream()
-        .filter(node -> !node.id().equals(selfId))
-        .forEach(node -> tryTls(own, node));
-  }
-
-  private void tryTls(TlsContext own, NodeAddress node) {
-    int colon = node.api().lastIndexOf(':');
-    String host = node.api().substring(0, colon);
-    int port = Integer.parseInt(node.api().substring(colon + 1));
-    try {
-      own.tryNode(
-          node.id(), HostResolver.SYSTEM.socketAddress(host, port, TRY_TIMEOUT), TRY_TIMEOUT);
-      learned(node, true, "");
-    } catch (SSLException none) {
-      learned(
-          node,
-          false,
-          CertificateProblem.behind(none)
-              .map(Throwable::getMessage)
-              .orElse("the peer does not offer TLS"));
-    } catch (IOException away) {
-      log.atDebug()
-          .addKeyValue("to", node.id())
-          .setCause(away)
-          .log("peer {} is unreachable", node.id());
-    }
-  }
-
-  private void learned(NodeAddress node, boolean takesTls, String why) {
-    if (tls.learn(node.api(), takesTls)) {
-      log.atInfo()
-          .addKeyValue("node", selfId)
-          .addKeyValue("to", node.id())
-          .addKeyValue("tls", takesTls)
-          .addKeyValue("why", why)
-          .log("requests to peer {} now use {}", node.id(), takesTls ? "TLS" : "plaintext");
-    }
   }
 
   @Override

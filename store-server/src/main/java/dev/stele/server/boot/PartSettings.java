@@ -2,6 +2,7 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.admission.ReportSettings;
+import dev.stele.server.api.etcd.member.PeerSchemes;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.AnonymousCallers;
@@ -170,6 +171,14 @@ final class PartSettings {
    */
   static PeerIdentity identity(StoreConfig config) {
     List<String> secrets = CredentialRefresh.secrets(config);
+    if (secrets.contains(PeerSchemes.PUBLIC_SECRET)
+        && config.tls().mode() != NodeTls.Mode.REQUIRE) {
+      throw new StartException(
+          "node %s cannot start: the cluster secret %s is public, so it needs https. Finish rotating it first"
+              .formatted(config.node().id(), PeerSchemes.PUBLIC_SECRET),
+          null,
+          StartException.INPUT);
+    }
     if (secrets.isEmpty()) {
       byte[] random = new byte[GENERATED_SECRET_BYTES];
       new SecureRandom().nextBytes(random);

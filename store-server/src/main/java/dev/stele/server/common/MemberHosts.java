@@ -22,6 +22,19 @@ public final class MemberHosts implements Function<String, List<String>> {
     members = current;
   }
 
+  boolean isMember(String id) {
+    return has(members.nodes(), id) || has(configured, id);
+  }
+
+  private static boolean has(List<NodeAddress> nodes, String id) {
+    for (NodeAddress node : nodes) {
+      if (node.id().equals(id)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   @Override
   public List<String> apply(String id) {
     return Stream.concat(configured.stream(), members.nodes().stream())

@@ -11,6 +11,7 @@ import dev.stele.server.lifecycle.SurveyAnswer;
 import dev.stele.server.lifecycle.SurveyAnswer.HasData;
 import dev.stele.server.lifecycle.SurveyAnswer.Refuses;
 import dev.stele.server.lifecycle.SurveyAnswer.Silent;
+import dev.stele.server.net.TlsProbe;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
@@ -42,6 +43,7 @@ public final class PeerSurvey implements AutoCloseable {
   private final String clusterName;
   private final String self;
   private final ConfirmationChannels channels;
+  private final NodeTls tls;
   private final Ticker ticker;
   private final Set<String> unreachable = ConcurrentHashMap.newKeySet();
 
@@ -50,6 +52,7 @@ public final class PeerSurvey implements AutoCloseable {
     this.self = identity.memberId();
     this.channels =
         new ConfirmationChannels(identity, RaftDirectory.groupId(clusterName), ticker, tls);
+    this.tls = tls;
     this.ticker = ticker;
   }
 
@@ -150,6 +153,9 @@ public final class PeerSurvey implements AutoCloseable {
   private List<Reply> ask(
       List<NodeAddress> nodes, RejoinQuery query, Predicate<BelongingResponse> isFinal)
       throws InterruptedException {
+    if (tls.listensWithHttp()) {
+      new TlsProbe(self, tls).run(nodes);
+    }
     // A slow handshake must outlast a round, or it might never finish. Only a connection that has
     // failed is replaced, because gRPC would back off.
     channels.connect(nodes.stream().filter(node -> !unreachable.remove(node.id())).toList());

@@ -78,7 +78,7 @@ final class RemoteCheckpoint implements AutoCloseable {
     this.headers = PeerHeaders.of(identity, source.id());
     this.channel =
         channels
-            .to(source, tls.to(source.api()))
+            .to(source, tls.to(source))
             .disableRetry()
             .maxInboundMessageSize(MANIFEST_MAX_BYTES)
             .flowControlWindow(WINDOW_BYTES)

@@ -7,7 +7,6 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.Relay;
-import dev.stele.tls.TlsContext;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
@@ -86,7 +85,7 @@ public final class Readiness {
     if (place.isPresent() && !(state instanceof State.Syncing)) {
       return Optional.of(state.alarm().map(alarm -> alarm + ", ").orElse("") + place.get());
     }
-    Optional<String> expired = context.tls().context().flatMap(TlsContext::expired);
+    Optional<String> expired = context.tls().expired();
     if (expired.isPresent()) {
       return expired;
     }

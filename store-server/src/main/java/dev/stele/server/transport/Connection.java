@@ -234,6 +234,11 @@ public final class Connection {
     return !mustMatch || isCertified(id);
   }
 
+  /** Whether this connection is plaintext, which the peer {@code id} must not use. */
+  public boolean lacksTlsFor(String id) {
+    return plaintext && all.tls.isRequiredWith(id);
+  }
+
   /** Whether the caller has presented a certificate for the node or relay {@code id}. */
   public boolean isCertified(String id) {
     return PeerIdentity.isRelay(id) ? all.tls.isRelay(client.caller(), id) : certifiesNode.test(id);

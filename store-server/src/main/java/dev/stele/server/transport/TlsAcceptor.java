@@ -114,6 +114,10 @@ public final class TlsAcceptor implements AutoCloseable {
         .isPresent();
   }
 
+  boolean isRequiredWith(String peer) {
+    return tls.isRequiredWith(peer);
+  }
+
   /** Whether TLS is required. */
   boolean required() {
     return tls.mode() == Mode.REQUIRE;
@@ -289,7 +293,7 @@ public final class TlsAcceptor implements AutoCloseable {
       }
       if (bytes.getUnsignedByte(bytes.readerIndex()) != HANDSHAKE_RECORD) {
         // In mode OFF, only a listener that is configured for TLS has certificates.
-        connection.plaintext(tls.mode() != Mode.ALLOW);
+        connection.plaintext(!tls.allowsPlaintext(context));
         handler.pipeline().remove(this);
         handler.fireChannelRead(message);
         return;

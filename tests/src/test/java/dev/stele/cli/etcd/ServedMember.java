@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -32,6 +33,15 @@ final class ServedMember implements AutoCloseable {
   final String clientUrl;
   final String peerUrl;
   final Path data;
+  final Map<String, String> environment =
+      new HashMap<>(
+          Map.of(
+              "STELE_RAFT_MIN_FREE_SPACE",
+              "0B",
+              "STELE_STORAGE_RESERVE",
+              "0B",
+              "STELE_NODE_STOP_TIMEOUT",
+              "1s"));
   private final Path directory;
   private final List<String> ownFlags = new ArrayList<>();
   private @Nullable StoreServer server;
@@ -179,14 +189,6 @@ final class ServedMember implements AutoCloseable {
 
   /** The same with exactly these flags. */
   ServedMember startWith(List<String> flags) throws IOException, InterruptedException {
-    Map<String, String> environment =
-        Map.of(
-            "STELE_RAFT_MIN_FREE_SPACE",
-            "0B",
-            "STELE_STORAGE_RESERVE",
-            "0B",
-            "STELE_NODE_STOP_TIMEOUT",
-            "1s");
     server =
         StoreServer.start(
             EtcdServeCommand.prepare(terminal(directory, environment), flags).config());

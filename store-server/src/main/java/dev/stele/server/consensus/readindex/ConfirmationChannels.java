@@ -317,13 +317,13 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
         ClientInterceptor headers,
         Ticker ticker) {
       this.target = node.api();
-      this.secured = tls.to(node.api()).isPresent();
+      this.secured = tls.to(node).isPresent();
       this.generation = tls.generation();
       this.ticker = ticker;
       lastReconnectNanos = new AtomicLong(ticker.nanos() - RECONNECT_NANOS);
       channel =
           channels
-              .to(node, tls.to(node.api()), tls.mode())
+              .to(node, tls.to(node), tls.mode())
               .disableRetry()
               .keepAliveTime(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)
               .keepAliveTimeout(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)
@@ -340,7 +340,7 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
     /** Whether this link matches the current address and TLS settings for {@code node}. */
     boolean fits(NodeAddress node, NodeTls tls) {
       return target.equals(node.api())
-          && secured == tls.to(node.api()).isPresent()
+          && secured == tls.to(node).isPresent()
           && generation == tls.generation();
     }
 

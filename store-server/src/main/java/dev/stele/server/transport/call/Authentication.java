@@ -134,6 +134,9 @@ public final class Authentication {
       return refuse(Reason.UNAUTHENTICATED, WRONG_SECRET);
     }
     String id = peer.get();
+    if (connection.lacksTlsFor(id)) {
+      return refuse(Reason.UNAUTHENTICATED, TlsAcceptor.ONLY_TLS);
+    }
     if (!connection.mayBe(id)) {
       return refuse(
           Reason.UNAUTHENTICATED,

@@ -171,7 +171,7 @@ public final class PeerClient implements AutoCloseable {
    * a new certificate, because the old one may be denied next.
    */
   private Connection connection(NodeAddress node, Lane lane) {
-    Optional<TlsContext> encryption = tls.to(node.api());
+    Optional<TlsContext> encryption = tls.to(node);
     Target target = new Target(node.id(), node.api(), encryption.isPresent(), lane);
     int generation = tls.generation();
     Connection known = connections.get(target);

@@ -7,6 +7,7 @@ import dev.stele.proto.etcd.MemberListResponse;
 import dev.stele.proto.peer.v1.EtcdMemberRequest;
 import dev.stele.proto.peer.v1.EtcdMemberResponse;
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
+import dev.stele.proto.peer.v1.EtcdPeerTls;
 import dev.stele.proto.peer.v1.EtcdRosterEntry;
 import dev.stele.proto.peer.v1.EtcdRosterRequest;
 import dev.stele.proto.peer.v1.EtcdRosterResponse;
@@ -91,8 +92,23 @@ public final class EtcdMembers {
           "group_id",
           "group_id is " + request.getGroupId() + ", this is " + group);
     }
-    return CallResult.now(
-        EtcdMemberResponse.newBuilder().addAllClientUrls(ownUrls).setName(ownName).build());
+    return CallResult.now(self());
+  }
+
+  private EtcdMemberResponse self() {
+    return EtcdMemberResponse.newBuilder()
+        .addAllClientUrls(ownUrls)
+        .setName(ownName)
+        .setPeerTls(ownTls())
+        .build();
+  }
+
+  EtcdPeerTls ownTls() {
+    return switch (context.tls().mode()) {
+      case OFF -> EtcdPeerTls.ETCD_PEER_TLS_OFF;
+      case ALLOW -> EtcdPeerTls.ETCD_PEER_TLS_ALLOW;
+      case REQUIRE -> EtcdPeerTls.ETCD_PEER_TLS_REQUIRE;
+    };
   }
 
   /** Serves {@code EtcdRoster.List}. */
@@ -148,7 +164,7 @@ public final class EtcdMembers {
       for (NodeAddress node : others) {
         boolean isKnown = !peerUrls.getOrDefault(node.id(), List.of()).isEmpty();
         CompletableFuture<Void> asked =
-            nameOf(node, now + REFRESH_TIME.toNanos()).thenAccept(name -> {});
+            ask(node, now + REFRESH_TIME.toNanos()).thenAccept(response -> {});
         if (!isKnown) {
           awaited.add(asked);
         }
@@ -160,9 +176,9 @@ public final class EtcdMembers {
   }
 
   /** Asks {@code node}, and remembers its client URLs. Empty if it does not respond. */
-  CompletableFuture<Optional<String>> nameOf(NodeAddress node, long deadlineNanos) {
+  CompletableFuture<Optional<EtcdMemberResponse>> ask(NodeAddress node, long deadlineNanos) {
     if (node.id().equals(context.selfId())) {
-      return CompletableFuture.completedFuture(Optional.of(ownName));
+      return CompletableFuture.completedFuture(Optional.of(self()));
     }
     EtcdMemberRequest request =
         EtcdMemberRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
@@ -180,7 +196,7 @@ public final class EtcdMembers {
             answer -> {
               answer.response().ifPresent(it -> peerUrls.put(node.id(), it.getClientUrlsList()));
               peerUrls.putIfAbsent(node.id(), List.of());
-              return answer.response().map(it -> it.getName().isEmpty() ? node.id() : it.getName());
+              return answer.response();
             });
   }
 
@@ -203,7 +219,8 @@ public final class EtcdMembers {
 
   private Member member(NodeAddress node, @Nullable Member recorded, boolean isLearner) {
     boolean isSelf = node.id().equals(context.selfId());
-    boolean encrypted = context.tls().to(node.api()).isPresent();
+    boolean encrypted =
+        ownName.isEmpty() ? context.tls().to(node).isPresent() : facts.hasHttps(recorded);
     String name = recorded == null ? "" : recorded.getName();
     return Member.newBuilder()
         .setID(EtcdHeaders.memberId(node.id()))

@@ -33,6 +33,7 @@ import dev.stele.server.request.ServerContext;
 import dev.stele.tls.HostNodeIds;
 import io.grpc.Status;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -51,6 +52,7 @@ public final class MemberChanges {
   private final EtcdHeaders headers;
   private final EtcdMembers members;
   private final MemberFacts facts;
+  private final PeerSchemes schemes;
   private final Operation<MemberAddRequest, MemberAddResponse> additions;
   private final Operation<MemberPromoteRequest, MemberPromoteResponse> promotions;
   private final Operation<MemberRemoveRequest, MemberRemoveResponse> removals;
@@ -67,6 +69,7 @@ public final class MemberChanges {
     this.headers = headers;
     this.members = members;
     this.facts = new MemberFacts(context);
+    this.schemes = new PeerSchemes(context, members);
     additions =
         leader.operation(
             "MemberAdd",
@@ -103,7 +106,8 @@ public final class MemberChanges {
   public CompletableFuture<CallResult<MemberAddResponse>> add(Call call, MemberAddRequest request) {
     requireServed("add");
     return EtcdLeader.then(
-        additions.call(call, request),
+        // Checked here too, because a leader of release 1.1.0 would refuse without naming a step.
+        EtcdLeader.then(checkScheme(call, request), allowed -> additions.call(call, request)),
         added ->
             context
                 .readIndex()
@@ -136,12 +140,18 @@ public final class MemberChanges {
     return fresh(
         call,
         () -> {
-          if (all().contains(target(request))) {
+          NodeAddress node = target(request);
+          PeerUrl url = firstUrl(request.getPeerURLsList());
+          if (all().contains(node)
+              && facts.hasHttps(facts.read().get(node.id())) == url.isEncrypted()) {
             return updated();
           }
           EtcdErrors.requireLevel(context.store().meta(), FeatureLevels.MEMBER_UPDATES);
+          // Checked here, because a leader of release 1.1.0 would refuse without naming a step.
           return EtcdLeader.then(
-              updates.call(call, request),
+              EtcdLeader.then(
+                  schemes.check(node.id(), url, call.deadlineNanos()),
+                  allowed -> updates.call(call, request)),
               done -> CallResult.now(done.toBuilder().setHeader(headers.at(0)).build()));
         });
   }
@@ -157,13 +167,18 @@ public final class MemberChanges {
       Call call, MemberUpdateRequest request) {
     NodeAddress node = target(request);
     Membership.Change move = new Membership.Move(node);
-    Member pending = facts.read().get(node.id());
-    if (pending == null || context.node(node.id()).isPresent()) {
-      return EtcdLeader.then(change(call, move, EtcdError.TIMEOUT), done -> updated());
+    PeerUrl url = firstUrl(request.getPeerURLsList());
+    Map<String, Member> recorded = facts.read();
+    if (!recorded.containsKey(node.id()) || context.node(node.id()).isPresent()) {
+      return EtcdLeader.then(
+          EtcdLeader.then(
+              change(call, move, EtcdError.TIMEOUT), done -> list(call, node.id(), url)),
+          written -> updated());
     }
-    Member moved =
-        pending.toBuilder().setPeerURLs(0, firstUrl(request.getPeerURLsList()).toString()).build();
-    if (context.tls().context().isPresent()
+    Member moved = recorded.get(node.id()).toBuilder().setPeerURLs(0, url.toString()).build();
+    if ((url.isEncrypted()
+            || context.tls().mode() == NodeTls.Mode.REQUIRE
+            || !MemberFacts.withHttps(recorded).isEmpty())
         && !HostNodeIds.matches(node.id(), List.of(PeerUrl.of(node, true).host()))) {
       // Its peers accept a certificate for another host only once the Raft log has that host.
       throw EtcdErrors.invalid(
@@ -175,6 +190,14 @@ public final class MemberChanges {
           AdminLog.changed(call.caller().principal(), move);
           return updated();
         });
+  }
+
+  /** Records the scheme of {@code url}, which the Raft configuration does not have. */
+  private CompletableFuture<CallResult<Boolean>> list(Call call, String id, PeerUrl url) {
+    Member member = facts.read().getOrDefault(id, Member.getDefaultInstance());
+    return facts.hasHttps(member) == url.isEncrypted()
+        ? CallResult.now(true)
+        : facts.put(id, facts.listedAt(member, url), call.deadlineNanos());
   }
 
   private CompletableFuture<CallResult<MemberUpdateResponse>> updated() {
@@ -212,8 +235,14 @@ public final class MemberChanges {
     if (!adding.tryTake()) {
       return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
     }
-    return EtcdLeader.then(CallResult.now(true), taken -> fresh(call, () -> addHere(call, request)))
+    return EtcdLeader.then(
+            EtcdLeader.then(CallResult.now(true), taken -> checkScheme(call, request)),
+            allowed -> fresh(call, () -> addHere(call, request)))
         .whenComplete((result, thrown) -> adding.giveBack());
+  }
+
+  private CompletableFuture<CallResult<Boolean>> checkScheme(Call call, MemberAddRequest request) {
+    return schemes.check("", firstUrl(request.getPeerURLsList()), call.deadlineNanos());
   }
 
   private CompletableFuture<CallResult<MemberAddResponse>> addHere(
@@ -243,17 +272,10 @@ public final class MemberChanges {
 
   /** A node has one address, so further URLs are ignored. */
   private PeerUrl firstUrl(List<String> urls) {
-    PeerUrl url =
-        urls.stream()
-            .findFirst()
-            .flatMap(facts::peerUrl)
-            .orElseThrow(EtcdError.MEMBER_BAD_URLS::exception);
-    boolean isEncrypted = context.tls().mode() == NodeTls.Mode.REQUIRE;
-    if (url.isEncrypted() != isEncrypted) {
-      throw EtcdErrors.invalid(
-          "a member of this cluster needs a peer URL with " + (isEncrypted ? "https" : "http"));
-    }
-    return url;
+    return urls.stream()
+        .findFirst()
+        .flatMap(facts::peerUrl)
+        .orElseThrow(EtcdError.MEMBER_BAD_URLS::exception);
   }
 
   private void requireFreePorts(NodeAddress node) {

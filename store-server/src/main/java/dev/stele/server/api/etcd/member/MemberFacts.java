@@ -4,6 +4,7 @@ package dev.stele.server.api.etcd.member;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.stele.proto.etcd.Member;
 import dev.stele.server.api.etcd.EtcdError;
+import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Refusal;
@@ -23,13 +24,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What etcd's member list has beyond the Raft configuration, as one fact for each node id. Its body
  * is a {@link Member}. The name is empty until the node has started.
+ *
+ * <p>A pending member has one peer URL. Any other has two, of which only the schemes count: the one
+ * that is listed, and the one with which it was last seen running. So a MemberUpdate holds until
+ * the member restarts with another scheme. Releases up to 1.1.0 record neither.
  */
 final class MemberFacts {
   private static final KeyRange ALL = KeyRange.prefix(Bytes.utf8(EtcdKeys.MEMBER_PREFIX));
@@ -64,6 +72,45 @@ final class MemberFacts {
     } catch (InvalidProtocolBufferException e) {
       return Member.getDefaultInstance();
     }
+  }
+
+  /** Whether a member's peer URL has https. Without a record, it has this node's scheme. */
+  boolean hasHttps(@Nullable Member member) {
+    return member == null || member.getPeerURLsCount() == 0
+        ? context.tls().mode() == NodeTls.Mode.REQUIRE
+        : isHttps(member.getPeerURLs(0));
+  }
+
+  /** The ids of the members that are recorded with https. */
+  static Set<String> withHttps(Map<String, Member> facts) {
+    return facts.entrySet().stream()
+        .filter(it -> it.getValue().getPeerURLsCount() > 0 && isHttps(it.getValue().getPeerURLs(0)))
+        .map(Map.Entry::getKey)
+        .collect(Collectors.toSet());
+  }
+
+  /** {@code member} after a MemberUpdate to {@code url}. */
+  Member listedAt(Member member, PeerUrl url) {
+    String running =
+        member.getPeerURLsCount() == 2
+            ? member.getPeerURLs(1)
+            : new PeerUrl(hasHttps(member), url.host(), url.port(), url.apiOffset()).toString();
+    return withUrls(member, url.toString(), running);
+  }
+
+  /** {@code member} after it was seen running with {@code url}. */
+  static Member runningAt(Member member, PeerUrl url) {
+    return member.getPeerURLsCount() == 2 && isHttps(member.getPeerURLs(1)) == url.isEncrypted()
+        ? member
+        : withUrls(member, url.toString(), url.toString());
+  }
+
+  private static Member withUrls(Member member, String listed, String running) {
+    return member.toBuilder().clearPeerURLs().addPeerURLs(listed).addPeerURLs(running).build();
+  }
+
+  private static boolean isHttps(String url) {
+    return url.startsWith("https:");
   }
 
   /** Parses the peer URL of a member of this cluster. Empty if it is invalid. */

@@ -12,17 +12,19 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses connections with denied nodes, and closes a node's existing connections when it is denied
- * or no longer trusted.
+ * or no longer trusted, or must now use TLS.
  *
  * @param peers all names of the node at the other end
+ * @param lacksTls whether the connection is plaintext, and must not be
  */
-record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
+record DenialCheck(Predicate<Principal> denied, List<Principal> peers, BooleanSupplier lacksTls) {
   /** How soon after its denial a node loses its connections. */
   static final long EVERY_NANOS = 1_000_000_000L;
 
@@ -35,13 +37,19 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
   static void begin(
       TransportSettings settings, String node, @Nullable SSLEngine engine, Channel channel)
       throws IOException {
-    DenialCheck check = new DenialCheck(settings.denied(), names(settings.tls(), node, engine));
+    NodeTls tls = settings.tls();
+    DenialCheck check =
+        new DenialCheck(
+            settings.denied(),
+            names(tls, node, engine),
+            () -> engine == null && tls.isRequiredWith(node));
     if (check.fails()) {
       throw new IOException("node " + node + " is denied");
     }
     if (engine != null) {
       ConnectionTrust.monitor(channel, settings.tls().context().orElseThrow(), engine);
     }
+    tls.connectedTo(node, engine != null);
     check.repeat(channel);
   }
 
@@ -77,7 +85,7 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
           if (!channel.isOpen()) {
             return;
           }
-          if (fails()) {
+          if (fails() || lacksTls.getAsBoolean()) {
             Io.close(channel);
           } else {
             repeat(channel);

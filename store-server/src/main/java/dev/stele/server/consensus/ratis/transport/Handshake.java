@@ -373,10 +373,11 @@ record Handshake(PeerIdentity identity, String group) {
     }
 
     private boolean wantsTls(boolean offered) throws IOException {
-      if (tls.mode() == Mode.REQUIRE && !offered) {
-        throw new IOException("peer " + peer + " answers without TLS, but tls.mode is require");
+      boolean isRequired = tls.isRequiredWith(RaftIds.node(peer));
+      if (isRequired && !offered) {
+        throw new IOException("peer " + peer + " answers without TLS, but " + tls.requirement());
       }
-      return tls.mode() == Mode.REQUIRE || (tls.mode() == Mode.ALLOW && offered && !avoidsTls);
+      return isRequired || (tls.mode() == Mode.ALLOW && offered && !avoidsTls);
     }
 
     /** Whether the connection failed because of TLS. */
@@ -498,8 +499,9 @@ record Handshake(PeerIdentity identity, String group) {
     private void checkCertificate(String node) throws IOException {
       SSLEngine own = engine;
       if (own == null) {
-        if (settings.tls().mode() == Mode.REQUIRE) {
-          throw new IOException("peer " + node + " does not use TLS, but tls.mode is require");
+        if (settings.tls().isRequiredWith(node)) {
+          throw new IOException(
+              "peer " + node + " does not use TLS, but " + settings.tls().requirement());
         }
         return;
       }

@@ -490,6 +490,30 @@ final class RaftTransportTest {
   }
 
   @Test
+  void plaintextEndsInBothDirectionsOnceAnEtcdMemberHasHttps(@TempDir Path folder)
+      throws Exception {
+    RaftTransport n2 = started("n2", "secret", at2);
+    tls = new TestTls(folder, "test").node("n1", Mode.ALLOW);
+    tls.beEtcdMember("n1");
+    RaftTransport n1 = started("n1", "secret", at1);
+    n1.requestVote(vote("n1", "n2", 7));
+    n2.requestVote(vote("n2", "n1", 7));
+
+    tls.useHttpsMembers(Set.of("n2"));
+
+    await()
+        .atMost(MAX_WAIT)
+        .untilAsserted(
+            () -> {
+              assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 8)))
+                  .hasStackTraceContaining("n2 answers without TLS")
+                  .hasStackTraceContaining("--peer-cert-file");
+              assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 8)))
+                  .isInstanceOf(IOException.class);
+            });
+  }
+
+  @Test
   void deniedNodeIsRejectedInBothDirections(@TempDir Path folder) throws Exception {
     TestTls authority = new TestTls(folder, "test");
     for (Mode mode : Mode.values()) {
