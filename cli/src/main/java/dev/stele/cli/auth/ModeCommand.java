@@ -23,9 +23,8 @@ import picocli.CommandLine.Parameters;
       "The mode applies to requests that no role allows. open: serve them. observe:"
           + " serve, count and log them. enforce: reject them.",
       "In mode observe, this shows how many requests each node has served that"
-          + " enforce would reject (the metric stele_auth_observed_total). The node logs"
-          + " each caller: 'mode enforce would refuse a call'. Switch to enforce once the"
-          + " counts stop growing."
+          + " enforce would reject (the metric stele_auth_observed_total). To see whether"
+          + " enforce is safe, run 'stele doctor --before enforce'."
     },
     footer = {"  stele auth mode", "  stele auth mode observe", "  stele auth mode enforce"})
 public final class ModeCommand extends AccessChangeCommand {
@@ -79,7 +78,7 @@ public final class ModeCommand extends AccessChangeCommand {
         String.format(
             Locale.ROOT,
             "since startup, %s has served %,d requests that no role allowed at the time; its log"
-                + " names the callers",
+                + " names the callers, and 'stele doctor --before enforce' those that remain",
             node,
             calls));
   }

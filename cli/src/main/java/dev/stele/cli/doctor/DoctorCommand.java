@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.doctor;
 
+import dev.stele.cli.CliException;
+import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.output.Printable;
+import dev.stele.proto.v1.CheckStepRequest;
+import dev.stele.proto.v1.CheckStepResponse;
+import dev.stele.proto.v1.DiagnosticsGrpc;
 import dev.stele.proto.v1.Finding;
 import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.common.CallerHistory;
 import dev.stele.server.core.model.RevisionScale;
 import dev.stele.server.diagnostics.Doctor;
 import dev.stele.server.diagnostics.Inspection;
@@ -14,6 +20,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -29,10 +36,16 @@ import picocli.CommandLine.Option;
       "Calls every node directly, and needs no quorum. Prints the findings, the worst first.",
       "Exits with code 0 if all is well, 1 with findings or an incomplete bundle, and 3 if no node answers. See docs/operations/doctor.md."
     },
-    footer = {"  stele doctor", "  stele doctor --bundle support.zip"})
+    footer = {
+      "  stele doctor",
+      "  stele doctor --bundle support.zip",
+      "  stele doctor --before enforce --period 7d"
+    })
 public final class DoctorCommand extends DiagnosticCommand {
   /** Longer than an election with the default timeouts. */
   private static final Duration RECHECK_AFTER = Duration.ofMillis(1_500);
+
+  private static final Duration DEFAULT_PERIOD = Duration.ofHours(24);
 
   @Option(
       names = "--bundle",
@@ -41,8 +54,26 @@ public final class DoctorCommand extends DiagnosticCommand {
           "Also write a zip archive for support, without bodies or secrets; - for standard output. Needs the role admin.")
   private @Nullable Path bundle;
 
+  @Option(
+      names = "--before",
+      paramLabel = "STEP",
+      description = "Check only whether require-tls or enforce is safe. Needs the role admin.")
+  private @Nullable String before;
+
+  @Option(
+      names = "--period",
+      paramLabel = "DURATION",
+      description = "How far --before looks back, up to 35d (default: 24h).")
+  private @Nullable Duration period;
+
   @Override
   int run(Nodes nodes) throws IOException, InterruptedException {
+    if (before != null) {
+      return checkStep(nodes, before);
+    }
+    if (period != null) {
+      throw CliException.badInput("--period", "needs --before");
+    }
     if (bundle != null) {
       FileArguments.checkBinaryOutput(terminal(), "--bundle", bundle);
     }
@@ -70,8 +101,54 @@ public final class DoctorCommand extends DiagnosticCommand {
     return complete && examination.findings().isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
-  private static void print(Examination examination, PrintStream out) {
-    for (Finding finding : examination.findings()) {
+  private int checkStep(Nodes nodes, String step) {
+    if (bundle != null) {
+      throw CliException.badInput("--bundle", "cannot be combined with --before");
+    }
+    Duration covered = period == null ? DEFAULT_PERIOD : period;
+    if (covered.toSeconds() < 1 || covered.compareTo(CallerHistory.PERIOD_MAX) > 0) {
+      throw CliException.badInput(
+          "--period",
+          "must be between 1 s and %s days, but is %s"
+              .formatted(CallerHistory.PERIOD_MAX.toDays(), Durations.show(covered)));
+    }
+    CheckStepRequest request =
+        CheckStepRequest.newBuilder()
+            .setStep(step(step))
+            .setPeriodMillis(covered.toMillis())
+            .build();
+    CheckStepResponse response = nodes.callAny(DiagnosticsGrpc.getCheckStepMethod(), request);
+    boolean isSafe = response.getFindingsCount() == 0;
+    PrintStream out = terminal().out();
+    if (isJson()) {
+      out.println(json(response));
+    } else {
+      print(response.getFindingsList(), out);
+      out.println(
+          Printable.of(
+              "%s is %s; checked open streams and the last %s on %s"
+                  .formatted(
+                      step,
+                      isSafe ? "safe" : "NOT known to be safe",
+                      Durations.show(covered),
+                      String.join(", ", response.getCheckedList()))));
+    }
+    out.flush();
+    return isSafe ? ExitCode.OK : ExitCode.REFUSED;
+  }
+
+  private static CheckStepRequest.Step step(String name) {
+    return switch (name) {
+      case "require-tls" -> CheckStepRequest.Step.REQUIRE_TLS;
+      case "enforce" -> CheckStepRequest.Step.ENFORCE;
+      default ->
+          throw CliException.badInput(
+              "--before", "must be require-tls or enforce, but is '" + name + "'");
+    };
+  }
+
+  private static void print(List<Finding> findings, PrintStream out) {
+    for (Finding finding : findings) {
       out.println(
           Printable.of(
               finding.getSeverity() + " " + finding.getRule() + ": " + finding.getSummary()));
@@ -81,6 +158,10 @@ public final class DoctorCommand extends DiagnosticCommand {
       out.println("  see:       " + finding.getRunbook());
       out.println();
     }
+  }
+
+  private static void print(Examination examination, PrintStream out) {
+    print(examination.findings(), out);
     for (Inspection node : examination.inspections()) {
       for (NodeStatus relay : node.response().getRelaysList()) {
         String lag =

@@ -116,7 +116,7 @@ final class Nodes implements AutoCloseable {
           ETCD.matcher(said).lookingAt()
               ? wrongPort("etcd's protocol, as etcd.listen does")
               : Status.UNAVAILABLE.withDescription(
-                  "runs an older release, which has no diagnostics");
+                  "runs an older release, which lacks these diagnostics");
     }
     return CallFailure.Parser.read(
             status, Status.trailersFromThrowable(thrown), false, true, endpoint)

@@ -12,6 +12,7 @@ import dev.stele.server.core.auth.Tenants;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.port.Ticker;
 import io.github.bucket4j.Bucket;
 import io.github.bucket4j.ConsumptionProbe;
@@ -200,7 +201,8 @@ public final class CallerQuotas {
   private Optional<Verdict.OverBudget> write(Principal caller, Rights rights, CallerLimit limit) {
     ConsumptionProbe probe = bucket(caller.name(), limit.most()).tryConsumeAndReturnRemaining(1);
     String why = caller.name() + " writes faster than " + limit + " allows";
-    return probe.isConsumed() || !accesses.refuses(rights.beyondLimit(), caller.name(), () -> why)
+    Need need = new Need.OfLimit(CallerLimit.Of.WRITES, Integer.MAX_VALUE);
+    return probe.isConsumed() || !accesses.refuses(rights.beyondLimit(), caller, need, () -> why)
         ? Optional.empty()
         : Optional.of(
             new Verdict.OverBudget(

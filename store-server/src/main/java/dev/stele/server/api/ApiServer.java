@@ -25,6 +25,7 @@ import dev.stele.server.transport.call.Authentication;
 import dev.stele.server.transport.call.Authorization;
 import dev.stele.server.transport.call.CallChecks;
 import dev.stele.server.transport.call.CallTimes;
+import dev.stele.server.transport.call.CallerTracking;
 import dev.stele.server.transport.call.Revocations;
 import dev.stele.server.transport.call.Rpc;
 import dev.stele.server.transport.call.RpcTable;
@@ -183,6 +184,7 @@ public final class ApiServer implements AutoCloseable {
             revocations),
         new Authorization(context.store(), context.readIndex(), context.accesses(), revocations),
         context.membership().relay(),
+        new CallerTracking(context),
         storeState);
   }
 

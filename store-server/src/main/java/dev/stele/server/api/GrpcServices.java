@@ -324,6 +324,13 @@ final class GrpcServices implements AutoCloseable {
             diagnostics::dump,
             PROTECTED,
             WHEN_CORRUPT)
+        .add(
+            DiagnosticsGrpc.getCheckStepMethod(),
+            Role.ADMIN,
+            READ,
+            diagnostics::checkStep,
+            PROTECTED,
+            NOT_AT_RELAY)
         .build();
   }
 
@@ -390,6 +397,7 @@ final class GrpcServices implements AutoCloseable {
         .add(PeerGrpc.getNodeMethod(), PEER, READ, peer::node, BY_RELAY)
         .add(PeerGrpc.getStateHashMethod(), PEER, READ, peer::stateHash)
         .add(PeerGrpc.getWatchersMethod(), PEER, READ, peer::watchers)
+        .add(PeerGrpc.getCallersMethod(), PEER, READ, diagnostics::callers)
         // A node learns from it that it was removed, and stops.
         .add(PeerGrpc.getBelongingMethod(), PEER, READ, peer::belonging, WHEN_DENIED)
         .add(PeerGrpc.getEntriesMethod(), PEER, READ, feed::entries, BY_RELAY, BULK)

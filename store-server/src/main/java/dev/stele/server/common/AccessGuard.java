@@ -6,6 +6,7 @@ import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.Counter;
@@ -13,6 +14,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -22,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides what happens when a caller lacks a permission, and reports it to operators: in the node's
- * log, and in a counter of the calls that the mode {@code observe} lets through. It logs callers
- * and keys, never bodies or credentials.
+ * log, and in a counter and a history of the calls that the mode {@code observe} lets through. It
+ * logs callers and keys, never bodies or credentials.
  *
  * <p>A caller can be refused any number of times, so the same line is logged once a minute. Each
  * caller has its own budget of lines, so that a noisy caller does not hide others. Thread-safe.
@@ -54,6 +56,7 @@ public final class AccessGuard {
   private final Leadership leadership;
   private final Duration staleAccess;
   private final AnonymousCallers anonymous;
+  private final CallerHistory history;
   private final Budget calls;
   private final Budget credentials;
 
@@ -75,17 +78,23 @@ public final class AccessGuard {
     this.anonymous = anonymous;
     this.observed =
         Counter.builder("stele.auth.observed")
-            .description("Requests served in mode observe that enforce would reject")
+            .description(
+                "Requests and watch messages served in mode observe that enforce would reject")
             .register(meters);
     this.ticker = ticker;
     this.leadership = leadership;
     this.staleAccess = staleAccess;
+    history = new CallerHistory(ticker);
     calls = new Budget();
     credentials = new Budget();
   }
 
   public AnonymousCallers anonymous() {
     return anonymous;
+  }
+
+  public CallerHistory history() {
+    return history;
   }
 
   /** How many calls this node has served since its start, though no permission allows them. */
@@ -96,11 +105,25 @@ public final class AccessGuard {
   /**
    * Whether {@code verdict} refuses a call.
    *
-   * @param caller the caller's name
+   * @param need what the verdict is about
    * @param why for instance {@code alice may not read config/a}. Evaluated only if the call is not
    *     allowed
    */
-  public boolean refuses(Verdict verdict, String caller, Supplier<String> why) {
+  public boolean refuses(Verdict verdict, Principal caller, Need need, Supplier<String> why) {
+    return verdict != Verdict.ALLOWED && refuses(verdict, caller, List.of(need), why);
+  }
+
+  /** The same for a call that has several needs. */
+  public boolean refuses(
+      Verdict verdict, Principal caller, List<Need> needs, Supplier<String> why) {
+    if (verdict == Verdict.OBSERVED) {
+      history.rights().add(caller, needs);
+    }
+    return refuses(verdict, caller.name(), why);
+  }
+
+  /** The same if no grant is missing. */
+  boolean refuses(Verdict verdict, String caller, Supplier<String> why) {
     if (verdict == Verdict.ALLOWED) {
       return false;
     }
@@ -110,6 +133,11 @@ public final class AccessGuard {
     }
     calls.log(caller, refused ? "refused a call" : "mode enforce would refuse a call", why.get());
     return refused;
+  }
+
+  /** Counts a message of a watch that the mode {@code enforce} would end. */
+  public void observedMessage() {
+    observed.increment();
   }
 
   /** Logs that a call of {@code caller} was refused because of a denial. */
@@ -130,6 +158,7 @@ public final class AccessGuard {
   /** Logs that a caller at {@code host} was served as if it had presented no JWT. */
   public void ignored(String host, String why) {
     observed.increment();
+    history.rights().add(Principal.ANONYMOUS, List.of(Need.Fixed.JWT_ISSUER));
     credentials.log(
         host,
         "ignored a JWT, which will be rejected once an issuer is configured",
@@ -148,7 +177,7 @@ public final class AccessGuard {
             limit ->
                 "%s has %s %s, and %s allows no more"
                     .formatted(caller.name(), has, of.word(), limit))
-        .filter(why -> refuses(rights.beyondLimit(), caller.name(), () -> why));
+        .filter(why -> refuses(rights.beyondLimit(), caller, new Need.OfLimit(of, has), () -> why));
   }
 
   /**

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.diagnostics;
 
+import dev.stele.proto.peer.v1.CallersRequest;
+import dev.stele.proto.peer.v1.CallersResponse;
+import dev.stele.proto.v1.CheckStepRequest;
+import dev.stele.proto.v1.CheckStepResponse;
 import dev.stele.proto.v1.ClientsRequest;
 import dev.stele.proto.v1.ClientsResponse;
 import dev.stele.proto.v1.DiagnosticsGrpc;
@@ -26,6 +30,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.core.view.RevisionTimes;
 import dev.stele.server.peer.NodeStatusReader;
 import dev.stele.server.port.NodeAddress;
@@ -57,7 +62,7 @@ import org.slf4j.LoggerFactory;
 
 /** Serves troubleshooting data. No method needs a quorum. */
 public final class DiagnosticsService {
-  /** Maximum client calls of Slow and Clients in flight. Each holds a response from every node. */
+  /** Maximum client calls in flight that hold a response from every node. */
   static final int LISTS_MAX = 16;
 
   static final int POINTS_MAX = 2_000;
@@ -72,6 +77,7 @@ public final class DiagnosticsService {
   private final Readings readings;
   private final RevisionTimeline samples;
   private final NodeInspector inspector;
+  private final StepCheck steps;
   private final SingleFlight<List<Finding>> findings;
   private final SingleFlight<List<DumpFile>> dump;
   private final InFlightLimit lists = new InFlightLimit(LISTS_MAX);
@@ -90,6 +96,7 @@ public final class DiagnosticsService {
     readings = new Readings(context.meters(), context.ticker());
     samples = new RevisionTimeline(context.store().meta().revision());
     inspector = new NodeInspector(requests, headers, peers, statuses, readings);
+    steps = new StepCheck(requests, peers);
     findings = new SingleFlight<>(inspector::findings);
     dump = new SingleFlight<>(() -> NodeDump.collect(context.meters(), requests.support()));
   }
@@ -101,6 +108,7 @@ public final class DiagnosticsService {
         samples.record(context.store().meta().revision(), context.ticker().nanos());
       }
       readings.observe(context.leadership().standing());
+      steps.tick();
       if (++ticks % TICKS_PER_SAMPLE == 0) {
         readings.sample();
         connections.markCalls();
@@ -196,8 +204,7 @@ public final class DiagnosticsService {
     boolean isLimited = call.source().peer().isEmpty();
     Share share = requests.context().share(call.caller());
     if (isLimited && !lists.tryTake(share)) {
-      return CallResult.now(
-          overloaded(LISTS_MAX + " diagnostic calls are in flight, which is the limit"));
+      return CallResult.now(tooManyLists());
     }
     List<NodeAddress> nodes = local ? List.of() : inspector.others();
     List<CompletableFuture<PeerAnswer<R>>> asked =
@@ -219,6 +226,30 @@ public final class DiagnosticsService {
                 lists.giveBack(share);
               }
             });
+  }
+
+  public CompletableFuture<CallResult<CheckStepResponse>> checkStep(
+      Call call, CheckStepRequest request) {
+    headers.checkIfFormed(request.getHeader());
+    CallersRequest query = StepCheck.query(request);
+    Share share = context.share(call.caller());
+    if (!lists.tryTake(share)) {
+      return CallResult.now(tooManyLists());
+    }
+    return result(
+            steps
+                .check(query, call.deadlineNanos())
+                .thenApply(response -> response.setHeader(headers.current()).build()))
+        .whenComplete((response, thrown) -> lists.giveBack(share));
+  }
+
+  /** Serves {@code Peer.Callers}. */
+  public CompletableFuture<CallResult<CallersResponse>> callers(Call call, CallersRequest request) {
+    return result(steps.report(request));
+  }
+
+  private Failure tooManyLists() {
+    return overloaded(LISTS_MAX + " diagnostic calls are in flight, which is the limit");
   }
 
   public CompletableFuture<CallResult<TimelineResponse>> timeline(
@@ -279,7 +310,9 @@ public final class DiagnosticsService {
     String caller = call.caller().name();
     String why = caller + " may not read a node's log and threads, which needs the role admin";
     Rights.Verdict verdict = rights(call).map(Rights::nodeInternals).orElse(Rights.Verdict.ALLOWED);
-    if (context.accesses().refuses(verdict, caller, () -> why)) {
+    if (context
+        .accesses()
+        .refuses(verdict, call.caller().principal(), Need.Fixed.ADMIN, () -> why)) {
       throw new RefusedException(Reason.FORBIDDEN, "", why);
     }
     return result(

@@ -6,12 +6,14 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.TlsAcceptor;
 import dev.stele.server.transport.TrustedHosts;
+import dev.stele.server.transport.call.CallerTracking;
 import dev.stele.server.transport.call.TokenCallers;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.RequestHead;
@@ -36,12 +38,16 @@ public final class GuardedPage implements Route.Resource {
   /** The timeout for verifying a token. */
   private static final Duration TOKEN_TIMEOUT = Duration.ofSeconds(5);
 
+  /** In place of a method's name. */
+  private static final String PAGE = "/metrics or /version";
+
   private final ServerContext context;
   private final TrustedHosts hosts;
   private final Executor thread;
   private final TokenCallers tokens;
   private final Supplier<Reply> page;
   private final boolean isAtEtcd;
+  private final CallerTracking tracking;
 
   /**
    * @param hosts the setting {@code web.hosts}
@@ -63,6 +69,7 @@ public final class GuardedPage implements Route.Resource {
     this.thread = thread;
     this.tokens = TokenCallers.ofPage(context, thread);
     this.page = page;
+    this.tracking = new CallerTracking(context);
   }
 
   /** The metrics in Prometheus' text format. */
@@ -122,6 +129,12 @@ public final class GuardedPage implements Route.Resource {
         head.connection().address() instanceof InetSocketAddress from
             && from.getAddress().isLoopbackAddress()
             && (head.encrypted() || head.header("host").map(hosts::accepts).orElse(true));
+    if (isAtEtcd) {
+      tracking.plaintext(head.connection(), caller.name(), PAGE);
+    }
+    if (!isLocal) {
+      tracking.anonymous(head.connection(), caller, PAGE);
+    }
     try {
       return CompletableFuture.supplyAsync(
           () -> isLocal ? page.get() : refusal(context, caller).orElseGet(page), thread);
@@ -150,7 +163,9 @@ public final class GuardedPage implements Route.Resource {
       rights = snapshot.rights(principal);
     }
     String why = rights.explain(principal.name() + " may not read the cluster");
-    return context.accesses().refuses(rights.cluster(Access.READ), principal.name(), () -> why)
+    return context
+            .accesses()
+            .refuses(rights.cluster(Access.READ), principal, Need.Fixed.READ_CLUSTER, () -> why)
         ? Optional.of(Reply.text(403, why))
         : Optional.empty();
   }

@@ -222,7 +222,29 @@ enum Problem {
       WARNING,
       "The cluster has an even number of voters",
       "Add a voter with 'stele cluster add', or remove one.",
-      "change-the-cluster.md");
+      "change-the-cluster.md"),
+
+  // Only `stele doctor --before` reports the rest.
+  PLAINTEXT_PEERS(
+      WARNING,
+      "tls.mode: require would cut links of %s",
+      "Restart every node and relay with a certificate and tls.mode: allow. Nodes try TLS every 10 s, and log why it fails.",
+      "security.md#an-existing-cluster"),
+  PLAINTEXT_CALLERS(
+      WARNING,
+      "tls.mode: require would refuse callers of %s",
+      "Give each of them the CA certificate. Its earlier calls count until they are older than --period.",
+      "security.md#an-existing-cluster"),
+  UNAUTHORIZED_CALLERS(
+      WARNING,
+      "The mode enforce would refuse callers of %s",
+      "Grant the missing rights. Give anonymous clients a credential; their earlier calls count until they are older than --period.",
+      "security.md#an-existing-cluster"),
+  CALLERS_UNKNOWN(
+      WARNING,
+      "Some callers of %s are unknown",
+      "Keep every node and relay running this release for a whole --period: with tls.mode: allow, or in the mode observe.",
+      "security.md#an-existing-cluster");
 
   private final Severity severity;
   private final String summary;

@@ -19,6 +19,7 @@ import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.view.EtcdLeaseRights;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore.Snapshot;
 import java.util.Collection;
@@ -110,6 +111,7 @@ public final class CallRights {
             rights,
             rights.key(Access.WRITE, lease.key()),
             subject,
+            new Need.OfKey(Access.WRITE, lease.key()),
             () -> Access.WRITE.verb() + lease.key())
         .or(
             () ->
@@ -118,6 +120,7 @@ public final class CallRights {
                         rights,
                         EtcdLeaseRights.of(snapshot, caller, rights, name),
                         subject,
+                        new Need.OfEtcdLease(caller.name(), name),
                         () -> EtcdLeaseRights.missing(name))
                     : Optional.empty());
   }
@@ -126,7 +129,8 @@ public final class CallRights {
     if (snapshot.meta().hasPermissions()) {
       Principal caller = who.principal();
       Rights rights = rights(snapshot, caller);
-      require(rights, rights.key(access, key), caller, field, () -> access.verb() + key);
+      Need need = new Need.OfKey(access, key);
+      require(rights, rights.key(access, key), caller, field, need, () -> access.verb() + key);
     }
   }
 
@@ -145,6 +149,7 @@ public final class CallRights {
           rights.range(access, range),
           caller,
           "",
+          new Need.OfRange(access, range),
           () -> access.verb() + "all of the range from '" + range.from() + "'");
     }
   }
@@ -170,11 +175,13 @@ public final class CallRights {
     String field = "expected";
     if (watchers.isEmpty()) {
       Verdict verdict = rights.allWatchers(Access.READ);
-      require(rights, verdict, caller, field, () -> "read the reports of all watchers");
+      Need need = Need.Fixed.READ_WATCHERS;
+      require(rights, verdict, caller, field, need, () -> "read the reports of all watchers");
     }
     for (String watcher : watchers) {
       Verdict verdict = rights.watcher(Access.READ, watcher);
-      require(rights, verdict, caller, field, () -> "read the reports of watcher " + watcher);
+      Need need = new Need.OfWatcher(Access.READ, watcher);
+      require(rights, verdict, caller, field, need, () -> "read the reports of watcher " + watcher);
     }
   }
 
@@ -199,7 +206,9 @@ public final class CallRights {
     return new CallerCommand(caller, write)
         .objection(snapshot, subject)
         .filter(
-            found -> accesses.refuses(found.verdict(), subject.name(), found.refusal()::message))
+            found ->
+                accesses.refuses(
+                    found.verdict(), subject, found.missing(), found.refusal()::message))
         .map(Objection::refusal);
   }
 
@@ -221,18 +230,21 @@ public final class CallRights {
   }
 
   private void require(
-      Rights rights, Verdict verdict, Principal caller, String field, Supplier<String> what) {
-    Optional<String> why = refusal(rights, verdict, caller, what);
+      Rights rights,
+      Verdict verdict,
+      Principal caller,
+      String field,
+      Need need,
+      Supplier<String> what) {
+    Optional<String> why = refusal(rights, verdict, caller, need, what);
     if (why.isPresent()) {
       throw new RefusedException(Reason.FORBIDDEN, field, why.get());
     }
   }
 
   private Optional<String> refusal(
-      Rights rights, Verdict verdict, Principal caller, Supplier<String> what) {
+      Rights rights, Verdict verdict, Principal caller, Need need, Supplier<String> what) {
     Supplier<String> why = () -> rights.explain(caller.name() + " may not " + what.get());
-    return accesses.refuses(verdict, caller.name(), why)
-        ? Optional.of(why.get())
-        : Optional.empty();
+    return accesses.refuses(verdict, caller, need, why) ? Optional.of(why.get()) : Optional.empty();
   }
 }

@@ -2,6 +2,7 @@
 package dev.stele.server.transport;
 
 import dev.stele.proto.v1.ConnectedClient;
+import dev.stele.server.common.RecentClients;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -82,6 +83,12 @@ public final class ClientStats {
     if (!name.equals(caller)) {
       caller = name;
     }
+  }
+
+  /** Describes the client of this connection. */
+  public RecentClients.Client client(String name, String host) {
+    return new RecentClients.Client(
+        cut(name), host, protocol, Objects.requireNonNullElse(userAgent, ""));
   }
 
   /** Advances the window of the call rate, which begins at the mark before the last. */

@@ -361,6 +361,11 @@ public final class Connection {
     }
   }
 
+  /** Runs {@code action} when the connection has closed. It must not block. */
+  public void onClose(Runnable action) {
+    ChannelFuture unused = channel.closeFuture().addListener(closed -> action.run());
+  }
+
   /** Whether it has work that waits for its turn. Call on the event loop. */
   public boolean isWaiting() {
     return share != null && share.isWaiting();

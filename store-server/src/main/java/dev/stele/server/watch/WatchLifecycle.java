@@ -183,6 +183,7 @@ final class WatchLifecycle {
     notifier.remove(watcher);
     watcher.releaseHold();
     watcher.releaseMemory();
+    watcher.rights().ended();
     watcher.seat().ifPresent(NamedWatchers.Seat::close);
     watcher.stream().remove(watcher);
     context.metrics().ended(watcher);
@@ -216,6 +217,13 @@ final class WatchLifecycle {
     streams.remove(stream);
     context.feed().hasStreams(!streams.isEmpty());
     notifier.remove(stream);
+  }
+
+  List<OpenWatch> openWatches() {
+    return streams.stream()
+        .flatMap(stream -> stream.watchers().stream())
+        .map(watcher -> watcher.rights().describe())
+        .toList();
   }
 
   boolean hasStreams() {

@@ -11,7 +11,9 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
+import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
@@ -115,6 +117,13 @@ public final class WatchManager implements AutoCloseable {
     HistoryHolds holds = context.feed().holds();
     HistoryHolds.Hold hold = holds.hold(revision);
     return () -> holds.release(hold);
+  }
+
+  /** Lists the watches. Any thread. Completes on the watch thread, which must not be held up. */
+  public CompletableFuture<List<OpenWatch>> openWatches() {
+    CompletableFuture<List<OpenWatch>> all = new CompletableFuture<>();
+    submit(() -> all.complete(lifecycle.openWatches()));
+    return all;
   }
 
   /** Opens a stream of watches. Any thread. */

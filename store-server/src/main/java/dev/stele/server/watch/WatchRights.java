@@ -2,6 +2,7 @@
 package dev.stele.server.watch;
 
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.CallerHistory;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
@@ -12,6 +13,7 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.port.StateStore;
 import java.util.List;
 import java.util.Optional;
@@ -42,6 +44,9 @@ final class WatchRights {
   /** The caller's rights at that revision. */
   private @Nullable Rights rights;
 
+  /** Whether only the mode {@code observe} let it continue at that revision. */
+  private boolean observed;
+
   WatchRights(
       Principal caller,
       List<KeyRange> ranges,
@@ -66,7 +71,23 @@ final class WatchRights {
     if (known == null || meta.authRevision() != allowedSince) {
       return evaluate();
     }
+    if (observed) {
+      accesses.observedMessage();
+    }
     return stale(known);
+  }
+
+  /** Any thread may call this. */
+  OpenWatch describe() {
+    return new OpenWatch(caller, ranges, watcher);
+  }
+
+  /** Records a watch that may have lacked a permission until now, although it was idle. */
+  void ended() {
+    CallerHistory history = accesses.history();
+    if (history.isObserving() && (observed || allowedSince != store.meta().authRevision())) {
+      history.rights().add(caller, describe().needs());
+    }
   }
 
   /** The caller's share, once the watch was authorized. */
@@ -83,16 +104,17 @@ final class WatchRights {
   private Optional<WatchError> evaluate() {
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       Rights now = snapshot.rights(caller);
+      observed = false;
       for (KeyRange range : ranges) {
         String why = why(now, "read all of the range from '" + range.from() + "'");
-        if (accesses.refuses(now.range(Access.READ, range), caller.name(), () -> why)) {
+        if (refuses(now.range(Access.READ, range), new Need.OfRange(Access.READ, range), why)) {
           return refusal("create.selector", why);
         }
       }
       if (watcher.isPresent()) {
         String name = watcher.get().name();
         String why = why(now, "report as watcher " + name);
-        if (accesses.refuses(now.watcher(Access.WRITE, name), caller.name(), () -> why)) {
+        if (refuses(now.watcher(Access.WRITE, name), new Need.OfWatcher(Access.WRITE, name), why)) {
           return refusal("create.watcher", why);
         }
       }
@@ -100,6 +122,11 @@ final class WatchRights {
       allowedSince = snapshot.meta().authRevision();
       return stale(now);
     }
+  }
+
+  private boolean refuses(Rights.Verdict verdict, Need need, String why) {
+    observed |= verdict == Rights.Verdict.OBSERVED;
+    return accesses.refuses(verdict, caller, need, () -> why);
   }
 
   private String why(Rights now, String what) {

@@ -89,6 +89,10 @@ final class Watcher {
     lastSentNanos = context.ticker().nanos();
   }
 
+  WatchRights rights() {
+    return rights;
+  }
+
   WatchSpec spec() {
     return spec;
   }

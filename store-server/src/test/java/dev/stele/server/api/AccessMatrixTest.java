@@ -135,6 +135,9 @@ final class AccessMatrixTest {
     if (needs == Needs.TO_BE_A_NODE || needs == Needs.TO_HAVE_BEEN_A_NODE) {
       return UNAUTHENTICATED;
     }
+    if (needs == Needs.TO_BE_AN_ADMIN_IN_EVERY_MODE) {
+      return FORBIDDEN;
+    }
     return enforced || identity == Identity.DENIED ? FORBIDDEN : SERVED;
   }
 

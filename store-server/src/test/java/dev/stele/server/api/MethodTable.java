@@ -8,6 +8,7 @@ import static dev.stele.server.api.Requests.utf8;
 import com.google.common.collect.ImmutableSet;
 import com.google.protobuf.Message;
 import dev.stele.proto.peer.v1.BelongingRequest;
+import dev.stele.proto.peer.v1.CallersRequest;
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
 import dev.stele.proto.peer.v1.EntriesRequest;
@@ -26,6 +27,8 @@ import dev.stele.proto.peer.v1.WatchersRequest;
 import dev.stele.proto.v1.AddNodeRequest;
 import dev.stele.proto.v1.AwaitAppliedRequest;
 import dev.stele.proto.v1.CallBatch;
+import dev.stele.proto.v1.CheckStepRequest;
+import dev.stele.proto.v1.CheckStepRequest.Step;
 import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.ClientsRequest;
 import dev.stele.proto.v1.ClusterGrpc;
@@ -127,6 +130,7 @@ final class MethodTable {
     TO_BE_A_RELAY(),
     TO_BACK_UP(Identity.ADMIN, Identity.NODE),
     TO_BE_AN_ADMIN(Identity.ADMIN, Identity.NODE),
+    TO_BE_AN_ADMIN_IN_EVERY_MODE(Identity.ADMIN, Identity.NODE),
     ANY_ROLE(
         Identity.READER,
         Identity.WRITER_ELSEWHERE,
@@ -459,6 +463,11 @@ final class MethodTable {
     row(DiagnosticsGrpc.getClientsMethod(), Needs.TO_OPERATE, read, ClientsRequest::newBuilder);
     row(DiagnosticsGrpc.getTimelineMethod(), Needs.TO_OPERATE, read, TimelineRequest::newBuilder);
     row(DiagnosticsGrpc.getDumpMethod(), Needs.TO_BE_AN_ADMIN, List.of(), DumpRequest::newBuilder);
+    row(
+        DiagnosticsGrpc.getCheckStepMethod(),
+        Needs.TO_BE_AN_ADMIN_IN_EVERY_MODE,
+        List.of(),
+        () -> CheckStepRequest.newBuilder().setStep(Step.ENFORCE).setPeriodMillis(1_000));
   }
 
   private void peer() {
@@ -485,6 +494,9 @@ final class MethodTable {
                 .setIndex(secured.node.store.applied().index())
                 .setClusterId(TestNode.CLUSTER.clusterId())
                 .setEpoch(TestNode.CLUSTER.epoch()));
+    peerRow(
+        PeerGrpc.getCallersMethod(),
+        () -> CallersRequest.newBuilder().setStep(Step.ENFORCE).setPeriodMillis(1_000));
     peerRow(PeerGrpc.getWatchersMethod(), () -> WatchersRequest.newBuilder().setGroupId(group));
     peerRow(
         PeerGrpc.getOpenCheckpointMethod(),

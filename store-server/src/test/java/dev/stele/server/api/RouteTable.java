@@ -95,6 +95,7 @@ final class RouteTable {
       stele.v1.Diagnostics/Clients | OTHER | |
       stele.v1.Diagnostics/Timeline | OTHER | |
       stele.v1.Diagnostics/Dump | OTHER | |
+      stele.v1.Diagnostics/CheckStep | FOR_NODES | | step: ENFORCE period_millis: 1000
       etcdserverpb.KV/Range | TENANT | kv/range | key: '/$T/a'
       etcdserverpb.KV/RangeStream | TENANT | | key: '/$T/a'
       etcdserverpb.KV/Put | TENANT | kv/put | key: '/$T/a'

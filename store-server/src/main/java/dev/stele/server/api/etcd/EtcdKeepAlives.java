@@ -51,6 +51,10 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
   public RequestListener<LeaseKeepAliveRequest> open(ResponseStream responses) {
     responses.limit(STREAM_MAX_RENEWALS, 1);
     streams.add(responses);
+    context
+        .accesses()
+        .history()
+        .keepAliveOpened(responses, responses.source().caller().principal());
     return new Renewals(responses);
   }
 
@@ -131,6 +135,7 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
     @Override
     public void closed() {
       streams.remove(responses);
+      context.accesses().history().keepAliveClosed(responses);
     }
   }
 }

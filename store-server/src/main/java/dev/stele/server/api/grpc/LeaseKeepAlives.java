@@ -12,6 +12,7 @@ import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.peer.RenewalForwarder;
 import dev.stele.server.port.Leadership;
@@ -82,6 +83,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     responses.limit(STREAM_MAX_RENEWALS, LeaseParser.KEEP_ALIVE_MAX_LEASES);
     KeepAliveStream stream = new KeepAliveStream(responses.source(), responses);
     streams.add(stream);
+    context.accesses().history().keepAliveOpened(stream, stream.caller);
     return stream;
   }
 
@@ -251,9 +253,10 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
           rightsSince = snapshot.meta().authRevision();
         }
       }
+      Need.OfKey need = new Need.OfKey(Access.WRITE, lease.key());
       return !context
           .accesses()
-          .refuses(rights.key(Access.WRITE, lease.key()), caller.name(), () -> mayNotRenew(lease));
+          .refuses(rights.key(Access.WRITE, need.key()), caller, need, () -> mayNotRenew(lease));
     }
 
     private String mayNotRenew(LeaseRef lease) {
@@ -398,6 +401,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
         answered.clear();
       }
       streams.remove(this);
+      context.accesses().history().keepAliveClosed(this);
     }
   }
 }

@@ -11,6 +11,7 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
@@ -182,14 +183,27 @@ public final class Authorization {
     }
 
     Rights rights = rights(caller.principal());
+    if (role == Role.ADMIN) {
+      return rights.isAdmin() ? Optional.empty() : Optional.of(notAdmin(caller));
+    }
     Access access = role == Role.CLUSTER_READER ? Access.READ : Access.WRITE;
     boolean known = role == Role.KNOWN;
     String missing = known ? " has no role" : " may not " + access.verb() + "the cluster";
     String why = rights.explain(caller.name() + missing);
+    Need ofCluster = access == Access.READ ? Need.Fixed.READ_CLUSTER : Need.Fixed.WRITE_CLUSTER;
     return accesses.refuses(
-            known ? rights.anything() : rights.cluster(access), caller.name(), () -> why)
+            known ? rights.anything() : rights.cluster(access),
+            caller.principal(),
+            known ? Need.Fixed.ANY_ROLE : ofCluster,
+            () -> why)
         ? Optional.of(why)
         : Optional.empty();
+  }
+
+  private String notAdmin(Caller caller) {
+    String why = caller.name() + " lacks the role admin, which this call needs in every mode";
+    accesses.denied(caller.name(), why);
+    return why;
   }
 
   private Rights rights(Principal caller) {

@@ -31,12 +31,14 @@ public final class CallChecks {
    * The checks of a node, in their order.
    *
    * @param relay present if this node is a relay
+   * @param tracking records the calls that are served now, and may not be once the node is secured
    * @param storeState refuses the calls that the node's store is not fit to serve
    */
   public static CallChecks of(
       Authentication authentication,
       Authorization authorization,
       Optional<Relay> relay,
+      CallerTracking tracking,
       CallCheck storeState) {
     return new CallChecks(
         List.of(
@@ -44,6 +46,7 @@ public final class CallChecks {
             authentication::identifyCaller,
             authorization::requirePermissions,
             call -> RelayRules.check(call, relay),
+            tracking,
             CallChecks::reserveMemory,
             storeState,
             call -> call.rpc().protocol().check(call),

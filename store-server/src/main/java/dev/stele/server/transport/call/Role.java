@@ -16,6 +16,8 @@ public enum Role {
   CLUSTER_READER,
   /** The right to write the cluster. */
   CLUSTER_WRITER,
+  /** The role {@code admin}, in every mode. */
+  ADMIN,
   /** To be a node of this cluster, or a relay if the method has {@link Trait#BY_RELAY}. */
   PEER
 }

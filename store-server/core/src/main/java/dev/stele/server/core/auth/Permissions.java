@@ -287,6 +287,11 @@ public final class Permissions {
     return granted(name, List.of());
   }
 
+  /** The same for a caller in {@code groups}. */
+  public Rights ofName(String name, List<String> groups) {
+    return granted(name, groups);
+  }
+
   private Rights granted(String caller, List<String> groups) {
     if (grants.size() == 0) {
       return ungranted;

@@ -16,6 +16,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.EtcdLeaseRights;
+import dev.stele.server.core.view.Need;
 import dev.stele.server.core.view.View;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,6 +49,9 @@ public final class CommandRights {
 
   /** The first thing that the caller could not do if the store enforced its rules. */
   private @Nullable Refusal observed;
+
+  /** All that the caller could not do if the store enforced its rules. */
+  private final List<Need> missing = new ArrayList<>(0);
 
   /** The etcd leases that were checked. A transaction can name one many times. */
   private final List<String> etcdLeases = new ArrayList<>(0);
@@ -92,9 +96,9 @@ public final class CommandRights {
     }
     CommandRights check = check(view, subject, view.rights(subject), command, true);
     return check.refusal != null
-        ? Optional.of(new Objection(Verdict.REFUSED, check.refusal))
+        ? Optional.of(new Objection(Verdict.REFUSED, check.refusal, List.of()))
         : Optional.ofNullable(check.observed)
-            .map(observed -> new Objection(Verdict.OBSERVED, observed));
+            .map(observed -> new Objection(Verdict.OBSERVED, observed, check.missing));
   }
 
   /**
@@ -118,7 +122,7 @@ public final class CommandRights {
 
   /** Requires the permission to change the cluster. */
   void cluster() {
-    require(rights.cluster(Access.WRITE), "", "write cluster");
+    require(rights.cluster(Access.WRITE), "", "write cluster", Need.Fixed.WRITE_CLUSTER);
   }
 
   /** Whether the caller may write exactly one tenant, which then owns the etcd leases it grants. */
@@ -136,14 +140,16 @@ public final class CommandRights {
       require(
           rights.tenant(Access.WRITE, tenant),
           field,
-          "write tenant:" + tenant + ", which the holder " + holder + " names");
+          "write tenant:" + tenant + ", which the holder " + holder + " names",
+          new Need.OfTenant(tenant));
     }
   }
 
   /** Notes a key on another tenant's lease, which only the mode {@code enforce} refuses. */
   void bond(Key key, String lease, String field) {
-    if (observes && observed == null && rights.beyondLimit() == Verdict.OBSERVED) {
-      observed = TenantRules.foreignKey(view, key, lease, field).orElse(null);
+    if (observes && rights.beyondLimit() == Verdict.OBSERVED) {
+      TenantRules.foreignKey(view, key, lease, field)
+          .ifPresent(found -> observe(found, Need.Fixed.FOREIGN_LEASE));
     }
   }
 
@@ -174,25 +180,33 @@ public final class CommandRights {
     boolean isChecked = observes ? !etcdLeases.isEmpty() : etcdLeases.contains(name);
     if (refusal == null && !isChecked && counts(EtcdLeaseRights.ofAnyLease(view, rights))) {
       etcdLeases.add(name);
-      require(EtcdLeaseRights.of(view, caller, rights, name), field, EtcdLeaseRights.missing(name));
+      require(
+          EtcdLeaseRights.of(view, caller, rights, name),
+          field,
+          EtcdLeaseRights.missing(name),
+          new Need.OfEtcdLease(caller.name(), name));
     }
   }
 
   void key(Access access, Key key, String field) {
     Verdict verdict = rights.key(access, key);
     if (counts(verdict)) {
-      require(verdict, field, access.verb() + key);
+      require(verdict, field, access.verb() + key, new Need.OfKey(access, key));
     }
   }
 
   void range(Access access, KeyRange range, String field) {
     Verdict verdict = rights.range(access, range);
     if (counts(verdict)) {
-      require(verdict, field, access.verb() + "all of the range from " + range.from());
+      require(
+          verdict,
+          field,
+          access.verb() + "all of the range from " + range.from(),
+          new Need.OfRange(access, range));
     }
   }
 
-  private void require(Verdict verdict, String field, String what) {
+  private void require(Verdict verdict, String field, String what, Need need) {
     if (!counts(verdict)) {
       return;
     }
@@ -201,8 +215,13 @@ public final class CommandRights {
     if (verdict == Verdict.REFUSED) {
       refusal = refusal == null ? found : refusal;
     } else {
-      observed = observed == null ? found : observed;
+      observe(found, need);
     }
+  }
+
+  private void observe(Refusal found, Need need) {
+    observed = observed == null ? found : observed;
+    missing.add(need);
   }
 
   private boolean counts(Verdict verdict) {
@@ -214,6 +233,7 @@ public final class CommandRights {
    *
    * @param verdict never {@link Verdict#ALLOWED}
    * @param refusal that follows, or would follow in mode {@code enforce}
+   * @param missing all that the mode {@code observe} lets through; {@code refusal} names the first
    */
-  public record Objection(Verdict verdict, Refusal refusal) {}
+  public record Objection(Verdict verdict, Refusal refusal, List<Need> missing) {}
 }
