@@ -138,7 +138,7 @@ final class LifecycleExplorationTest {
   }
 
   @ParameterizedTest(name = "{0} members, of which {1} found the cluster")
-  @CsvSource({"3, 3, 8000", "3, 1, 8000", "3, 2, 2000", "5, 5, 2000", "5, 1, 2000"})
+  @CsvSource({"3, 3, 16000", "3, 1, 8000", "3, 2, 2000", "5, 5, 2000", "5, 1, 2000"})
   void theRulesHoldAfterClonesAndReverts(int size, int founders, int walks) {
     int simulations = Integer.getInteger("simulations", 1);
     // Walks of this number meet rare situations only by chance, which must not fail other changes.
@@ -157,6 +157,8 @@ final class LifecycleExplorationTest {
     "LAGGING_NODE_CAMPAIGNS, 3, a leader lacks an acknowledged write",
     "NODE_VOTES_BEFORE_IT_ASKS, 3, a leader lacks an acknowledged write",
     "EVIDENCE_IS_NOT_SAVED, 3, a leader lacks an acknowledged write",
+    "HEARTBEAT_REPLACES_ANSWERS, 3, a leader lacks an acknowledged write",
+    "CLONE_KEEPS_RUNNING, 3, a clone keeps running beside its original",
     "CLONE_CAMPAIGNS, 3, a clone that no peer calls is elected",
     "DEPOSED_LEADER_IS_FOLLOWED, 3, two leaders acknowledge writes",
     "RIVAL_IS_IGNORED, 1, two leaders that are in contact keep serving",

@@ -80,7 +80,9 @@ record CopyEvidence(CopyWorld world) {
     Evidence.Own own = own(machine);
     boolean saves = machine.evidence.isReverted(own) && !has(CopyMutant.EVIDENCE_IS_NOT_SAVED);
     machine.saved = saves ? machine.evidence.acknowledged() : LogPosition.NONE;
-    machine.evidence.damage(own).ifPresent(damage -> world.rules.quarantine(machine, damage));
+    if (!has(CopyMutant.CLONE_KEEPS_RUNNING)) {
+      machine.evidence.damage(own).ifPresent(damage -> world.rules.quarantine(machine, damage));
+    }
   }
 
   private Testimony testimony(Machine peer, Machine asker, boolean callsBack) {
@@ -177,7 +179,8 @@ record CopyEvidence(CopyWorld world) {
       return false;
     }
     boolean isCaughtUp =
-        CopyWorld.term(follower.committed()) == leader.term && follower.commit >= leader.commit;
+        (CopyWorld.term(follower.committed()) == leader.term && follower.commit >= leader.commit)
+            || has(CopyMutant.HEARTBEAT_REPLACES_ANSWERS);
     long remembered = Math.min(leader.commit, index(leader.remembered[follower.member]));
     follower.evidence = follower.evidence.followed(isCaughtUp, remembered);
     world.rules.followed(follower, leader);

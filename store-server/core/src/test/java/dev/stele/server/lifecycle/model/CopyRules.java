@@ -268,7 +268,22 @@ final class CopyRules {
     } else if (IntStream.range(0, world.size)
         .anyMatch(it -> leader.lists(it) && present(it) != null && present(it).log != leader.log)) {
       violate("a member does not catch up");
+    } else if (running().anyMatch(it -> isEvidentClone(it, leader))) {
+      violate("a clone keeps running beside its original");
     }
+  }
+
+  /** Whether each voter that the machine knows follows {@code leader}, and calls the original. */
+  private boolean isEvidentClone(Machine machine, Machine leader) {
+    Machine original = present(machine.member);
+    return !machine.isAddressed
+        && machine.voters() > 1
+        && original != null
+        && original.log == leader.log
+        && IntStream.range(0, world.size)
+            .filter(member -> member != machine.member && machine.countsVoteOf(member))
+            .mapToObj(member -> world.callee(machine, member))
+            .allMatch(voter -> voter != null && voter.log == leader.log);
   }
 
   /** Whether {@code one} calls {@code other}, or a node that follows it. */
