@@ -153,6 +153,9 @@ record Authorities(
 
   private void check(X509Certificate[] chain, Instant now, Check check) throws CertificateProblem {
     checkDates(chain[0], now);
+    // The JDK caches alternative names on first use. Read them before its validator, which adds
+    // the common name to them if an intermediate CA has name constraints.
+    Arrays.stream(chain).forEach(CertificateName::hosts);
     try {
       check.run();
     } catch (CertificateException e) {

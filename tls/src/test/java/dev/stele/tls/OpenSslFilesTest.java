@@ -234,6 +234,18 @@ final class OpenSslFilesTest {
     assertUsable(files(chain, "ca " + trusted));
   }
 
+  /** The JDK adds it to the alternative names while it checks an intermediate's constraints. */
+  @Test
+  void commonNameIsNoHostBelowTwoConstrainedCas() throws Exception {
+    sign("ca", "ca", "root", 400, CA + "\nnameConstraints=critical,permitted;DNS:test");
+    sign("lower", "lower", "ca", 400, CA + "\nnameConstraints=critical,permitted;URI:prod");
+    sign("n0", "n0", "lower", 90, NODE.replace("DNS:a.test", "IP:10.0.0.1"));
+    TlsContext node = node(files("n0 lower", "ca"));
+    SSLEngine called = node.serverEngine();
+    TlsContextTest.connect(node.engineTo("n0"), called);
+    assertThat(node.peer(called.getSession()).orElseThrow().node()).contains("n0");
+  }
+
   /** Active Directory's CAs constrain user principal names. */
   @Test
   void constraintOnAnUnsupportedTypeOfNameCountsOnlyIfItIsCritical() throws Exception {
