@@ -10,7 +10,6 @@ import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -26,7 +25,6 @@ final class NameConstraints {
   private static final String CONSTRAINTS = "2.5.29.30";
   private static final String ALTERNATIVE_NAMES = "2.5.29.17";
   private static final byte[] NO_NAMES = Der.octets(Der.sequence());
-  private static final byte[] IPV4_MAPPED = HexFormat.of().parseHex("00000000000000000000ffff");
   private static final int PERMITTED = 0xa0;
   private static final int EMAIL = 1;
   private static final int DNS = 2;
@@ -114,8 +112,9 @@ final class NameConstraints {
       return true;
     }
     if (type == ADDRESS) {
-      return addresses(name).stream()
-          .allMatch(ip -> ofType.stream().anyMatch(base -> isInNetwork(ip, base)) == isPermitted);
+      // An IPv4-mapped address counts as IPv4, as it does in host name verification.
+      byte[] address = HostName.address(name).orElseThrow(() -> new IOException("not an address"));
+      return ofType.stream().anyMatch(base -> isInNetwork(address, base)) == isPermitted;
     }
     if (type == DNS || type == URI_NAME || type == EMAIL) {
       return ofType.stream().anyMatch(base -> matches(type, name, base)) == isPermitted;
@@ -166,25 +165,6 @@ final class NameConstraints {
     return domain.isEmpty()
         || relative.equals(domain)
         || relative.endsWith(domain.startsWith(".") ? domain : "." + domain);
-  }
-
-  /** The JDK shows an IPv4-mapped IPv6 address as IPv4, so ask it which forms are present. */
-  private List<byte[]> addresses(String text) throws IOException {
-    byte[] address = HostName.address(text).orElseThrow(() -> new IOException("not an address"));
-    if (address.length > Integer.BYTES) {
-      return List.of(address);
-    }
-    byte[] mapped = Arrays.copyOf(IPV4_MAPPED, IPV4_MAPPED.length + address.length);
-    System.arraycopy(address, 0, mapped, IPV4_MAPPED.length, address.length);
-    return !has(mapped)
-        ? List.of(address)
-        : has(address) ? List.of(address, mapped) : List.of(mapped);
-  }
-
-  private boolean has(byte[] address) throws IOException {
-    X509CertSelector selector = new X509CertSelector();
-    selector.addSubjectAlternativeName(ADDRESS, Der.octets(address));
-    return selector.match(certificate);
   }
 
   /** A network is an address followed by its mask. */

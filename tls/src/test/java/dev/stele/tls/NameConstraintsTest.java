@@ -63,16 +63,14 @@ final class NameConstraintsTest {
   }
 
   @Test
-  void mappedAddressIsIpv6() throws Exception {
-    byte[] plain = address("0a000001");
+  void mappedAddressIsCheckedAsTheHostThatItCertifies() throws Exception {
     byte[] mapped = address("00000000000000000000ffff0a000001");
     byte[] ipv4 = address("0a000000ff000000");
     byte[] ipv6 = address("00".repeat(32));
-    assertThat(violation(subtrees(true, ipv4), plain)).isEmpty();
-    assertThat(violation(subtrees(true, ipv6), mapped)).isEmpty();
-    assertThat(violation(subtrees(true, ipv4), mapped)).isPresent();
-    assertThat(violation(subtrees(true, ipv4), plain, mapped)).isPresent();
-    assertThat(violation(subtrees(true, ipv6), plain, mapped)).isPresent();
+    assertThat(CertificateName.hosts(raw.leaf(Der.sequence(mapped)))).containsExactly("10.0.0.1");
+    assertThat(violation(subtrees(false, ipv4), mapped)).contains("10.0.0.1");
+    assertThat(violation(subtrees(true, ipv6), mapped)).contains("10.0.0.1");
+    assertThat(violation(subtrees(true, ipv4), mapped)).isEmpty();
   }
 
   @Test
