@@ -96,6 +96,7 @@ public final class ApiServer implements AutoCloseable {
             context.tls(),
             loops.timer(),
             context.meters());
+    connections.admins(() -> context.store().meta().authRevision() != 0);
     services = new GrpcServices(requests, settings, loops, times, health, readiness, connections);
     storeState =
         new StoreStateCheck(context, services.keepAlives, services.pipelines, requests.readers());

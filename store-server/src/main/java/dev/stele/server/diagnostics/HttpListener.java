@@ -3,6 +3,7 @@ package dev.stele.server.diagnostics;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.server.common.DroppedConnections;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.model.Bytes;
@@ -16,7 +17,6 @@ import dev.stele.server.request.Readiness;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
-import dev.stele.server.transport.DroppedConnections;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.call.CallTimes;
 import dev.stele.server.transport.http.HttpRuntime;

@@ -313,6 +313,11 @@ public final class MemoryBudget {
 
   Duration rejected(Priority priority) {
     (priority == Priority.CLIENT ? clientRejections : protectedRejections).increment();
+    return nextRetryDelay();
+  }
+
+  /** How long a refused client should wait. Counts no rejection for lack of memory. */
+  public Duration nextRetryDelay() {
     return retryDelay.refuse(ticker.nanos(), 1);
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport;
 
+import dev.stele.server.common.DroppedConnections.Cause;
 import dev.stele.server.core.auth.Share;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.MemoryBudget;
@@ -13,7 +14,6 @@ import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.ConnectionTable.Eviction;
 import dev.stele.server.transport.ConnectionTable.Place;
-import dev.stele.server.transport.DroppedConnections.Cause;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.MaxMessagesRecvByteBufAllocator;
@@ -96,9 +96,9 @@ public final class Connection {
   }
 
   /** Asks for a place, and for {@code bytes} of memory. */
-  ConnectionTable.Admission admit(int bytes) {
+  ConnectionTable.Admission admit(int bytes, boolean mayIdentify) {
     memoryBytes = bytes;
-    return all.table.admit(entry);
+    return all.table.admit(entry, mayIdentify);
   }
 
   /** A request or a handshake has begun, so the connection is not idle. Runs on the event loop. */

@@ -2,13 +2,14 @@
 package dev.stele.server.transport;
 
 import dev.stele.proto.v1.ConnectedClient;
+import dev.stele.server.common.DroppedConnections;
+import dev.stele.server.common.DroppedConnections.Cause;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.transport.ConnectionTable.Admission;
 import dev.stele.server.transport.ConnectionTable.Place;
-import dev.stele.server.transport.DroppedConnections.Cause;
 import dev.stele.tls.ServerTls;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -35,6 +36,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -77,6 +79,7 @@ public final class ConnectionLimiter {
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
   private volatile Runnable onInput = () -> {};
+  private volatile BooleanSupplier hasAdmins = () -> false;
 
   /** The connections of all listeners. */
   private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
@@ -117,6 +120,17 @@ public final class ConnectionLimiter {
   }
 
   /**
+   * Without admins, a full node refuses a client on accept wherever no peer calls. An etcd client
+   * then uses its other endpoints, whereas it would keep sending calls on a probationary
+   * connection.
+   *
+   * @param mayExist must not block
+   */
+  public void admins(BooleanSupplier mayExist) {
+    hasAdmins = mayExist;
+  }
+
+  /**
    * The first handler of a listening channel.
    *
    * @param protocol its name in the list of clients
@@ -149,7 +163,9 @@ public final class ConnectionLimiter {
           connection.exemptFromTls();
         }
         Admission admission =
-            connection.admit(CONNECTION_BYTES + (certificates.isPresent() ? TLS_BYTES : 0));
+            connection.admit(
+                CONNECTION_BYTES + (certificates.isPresent() ? TLS_BYTES : 0),
+                servesPeers || hasAdmins.getAsBoolean());
         if (admission == Admission.REFUSED) {
           refuse(channel, connection, Cause.FULL);
         } else if (tls.accept(channel, connection, certificates.orElse(null), servesPeers)) {

@@ -159,14 +159,21 @@ final class ConnectionTable {
     return new Entry(member);
   }
 
-  /** Finds a place for a connection that has just been accepted. */
-  synchronized Admission admit(Entry entry) {
+  /**
+   * Finds a place for a connection that has just been accepted.
+   *
+   * @param mayIdentify whether it could show an identity on probation
+   */
+  synchronized Admission admit(Entry entry, boolean mayIdentify) {
     if (takeFreePlace(entry)) {
       return Admission.FREE;
     }
     boolean isExhausted = open() - count(Place.WITHIN_LIMIT) + VICTIMS_MAX >= BEYOND_MAX;
     if (!isExhausted && replaceUnidentified(entry)) {
       return Admission.CONTESTED;
+    }
+    if (!mayIdentify) {
+      return Admission.REFUSED;
     }
     if (isExhausted || count(Place.PROBATION) >= PROBATION_MAX) {
       in(Place.PROBATION).stream().findFirst().ifPresent(it -> evict(it, Eviction.PROBATION));

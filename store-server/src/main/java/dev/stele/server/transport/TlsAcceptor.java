@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport;
 
+import dev.stele.server.common.DroppedConnections.Cause;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
@@ -9,7 +10,6 @@ import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.transport.DroppedConnections.Cause;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.ServerTls;

@@ -134,7 +134,7 @@ final class ConnectionTableTest {
     boolean hasDescriptors = hasDescriptors();
     int idle = count(it -> it.mayGiveWay() && it.isIdleFor(SURELY_FOUND_NANOS));
 
-    Admission admission = table.admit(client.entry);
+    Admission admission = table.admit(client.entry, true);
 
     assertThat(admission == Admission.FREE).isEqualTo(fits);
     if (hasDescriptors) {

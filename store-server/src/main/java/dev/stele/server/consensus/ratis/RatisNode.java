@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.common.DroppedConnections;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.apply.AfterCommit;
 import dev.stele.server.consensus.propose.EntryLog;
@@ -154,6 +155,7 @@ public final class RatisNode {
             new TransportSettings(
                 identity,
                 settings.tls(),
+                new DroppedConnections(meters, ticker).reporter(DroppedConnections.Cause.RAFT),
                 denied,
                 groupId.getUuid().toString(),
                 settings.raftListen(),

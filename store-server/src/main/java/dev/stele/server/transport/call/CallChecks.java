@@ -99,7 +99,7 @@ public final class CallChecks {
       String why =
           "this node has no capacity for more connections: raise api.max-connections or the heap";
       return CallCheck.refuse(
-          Failure.of(Reason.OVERLOADED, why).retryAfter(call.memory().rejected()));
+          Failure.of(Reason.OVERLOADED, why).retryAfter(connection.budget().nextRetryDelay()));
     }
 
     boolean isAnonymous = source.caller().kind() == Caller.Kind.ANONYMOUS;

@@ -22,6 +22,7 @@ import io.grpc.netty.shaded.io.netty.channel.EventLoop;
 import io.grpc.netty.shaded.io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -38,6 +39,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -74,12 +76,18 @@ final class InboundConnections {
 
   private final Set<Channel> unproved = new LinkedHashSet<>();
   private final Map<String, Channel> nodes = new HashMap<>();
+  private final Consumer<SocketAddress> evicted;
+
+  InboundConnections(Consumer<SocketAddress> evicted) {
+    this.evicted = evicted;
+  }
 
   /** Registers a new, unauthenticated connection. */
   void came(Channel channel) {
     if (unproved.size() >= MAX_UNPROVED) {
       Channel oldest = unproved.iterator().next();
       unproved.remove(oldest);
+      evicted.accept(oldest.remoteAddress());
       Io.close(oldest);
     }
     unproved.add(channel);

@@ -108,7 +108,7 @@ final class RaftTransport implements RaftServerRpc {
     }
     TransportThreads started = new TransportThreads(settings.selfId(), settings.silenceNanos());
     threads = started;
-    InboundConnections inbound = new InboundConnections();
+    InboundConnections inbound = new InboundConnections(settings.evicted());
     RaftRequestHandler handler = new RaftRequestHandler(settings, server, voter, groupId, started);
     requests = handler;
     LeaderFailureDetector failureDetector =

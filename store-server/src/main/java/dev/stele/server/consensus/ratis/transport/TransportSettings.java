@@ -8,7 +8,9 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
+import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -23,6 +25,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
  *
  * @param identity this node's id, and the secret with which its peers authenticate
  * @param tls how connections are encrypted
+ * @param evicted receives the address of each unauthenticated connection that gives way
  * @param denied whether a node is barred from the cluster; never blocks
  * @param group id of the Raft group
  * @param listen {@code host:port}
@@ -38,6 +41,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 public record TransportSettings(
     PeerIdentity identity,
     NodeTls tls,
+    Consumer<SocketAddress> evicted,
     Predicate<Principal> denied,
     String group,
     String listen,

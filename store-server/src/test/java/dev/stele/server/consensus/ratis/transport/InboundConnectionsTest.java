@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks how many connections are allowed. */
 final class InboundConnectionsTest {
-  private final InboundConnections door = new InboundConnections();
+  private final InboundConnections door = new InboundConnections(from -> {});
 
   @Test
   void unauthenticatedConnectionOverLimitEvictsOldest() {

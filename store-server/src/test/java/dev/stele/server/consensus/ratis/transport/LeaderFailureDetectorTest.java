@@ -185,6 +185,7 @@ final class LeaderFailureDetectorTest {
         new TransportSettings(
             new PeerIdentity(id, "secret"),
             NodeTls.OFF,
+            from -> {},
             node -> false,
             GROUP,
             listen,

@@ -115,6 +115,7 @@ final class RaftRolesTest {
         new TransportSettings(
             new PeerIdentity(LEARNER.toString(), "a secret of this test"),
             NodeTls.OFF,
+            from -> {},
             node -> false,
             GROUP.getUuid().toString(),
             address,

@@ -586,6 +586,7 @@ final class RaftTransportTest {
         new TransportSettings(
             new PeerIdentity(id, secret),
             tls,
+            from -> {},
             node -> denied.contains(node.name()),
             GROUP,
             listen,

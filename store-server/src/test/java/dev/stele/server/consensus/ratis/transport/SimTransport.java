@@ -54,6 +54,7 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
         new TransportSettings(
             new PeerIdentity(node.toString(), "secret"),
             NodeTls.OFF,
+            from -> {},
             principal -> false,
             SimNode.GROUP.getUuid().toString(),
             "",

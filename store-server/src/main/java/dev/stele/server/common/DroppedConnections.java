@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.transport;
+package dev.stele.server.common;
 
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.Counter;
@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +28,8 @@ public final class DroppedConnections {
             + " for connections is used up"),
     SHARE("closing connections of a caller that has used up its share of api.max-connections"),
     HANDSHAKES("closing connections: too many TLS handshakes are in progress"),
-    HTTP("closing the oldest connections to http.listen: it has too many");
+    HTTP("closing the oldest connections to http.listen: it has too many"),
+    RAFT("closing the oldest unauthenticated connections to raft.listen: it has too many");
 
     private final String message;
 
@@ -50,6 +52,10 @@ public final class DroppedConnections {
               .tag("cause", cause.name().toLowerCase(Locale.ROOT))
               .register(meters));
     }
+  }
+
+  public Consumer<SocketAddress> reporter(Cause cause) {
+    return from -> report(cause, from);
   }
 
   public void report(Cause cause, @Nullable SocketAddress from) {
