@@ -190,6 +190,16 @@ groups:
           description: Nodes have restarted empty, or one from before a restore has returned. 'stele cluster status' names the peer.
           runbook: docs/operations/disaster-recovery.md#two-histories
 
+      - alert: SteleCopiedNode
+        expr: stele_alarm{alarm="COPIED_NODE"} == 1
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: Node {{ $labels.node }} reports a cloned or reverted node
+          description: A second process runs as a member, or this node lacks entries that it has acknowledged. 'stele doctor' names it.
+          runbook: docs/operations/change-the-cluster.md#cloned-and-reverted-nodes
+
       - alert: SteleRejoining
         expr: stele_alarm{alarm="REJOINING"} == 1
         for: 5m

@@ -30,6 +30,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="STALLED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="FOREIGN_PEER"}', values: 0x20}
+      - {series: 'stele_alarm{node="n0", alarm="COPIED_NODE"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="REJOINING"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="SET_ASIDE"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="LOG_DAMAGED"}', values: 0x20}
@@ -86,6 +87,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="STALLED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="FOREIGN_PEER"}', values: 1x20}
+      - {series: 'stele_alarm{node="n0", alarm="COPIED_NODE"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="REJOINING"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="SET_ASIDE"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="LOG_DAMAGED"}', values: 1x20}
@@ -132,6 +134,7 @@ tests:
           - {labels: '{alertname="SteleTenantFilling"}', value: 1}
           - {labels: '{alertname="SteleCertificate"}', value: 1}
           - {labels: '{alertname="SteleForeignPeer"}', value: 1}
+          - {labels: '{alertname="SteleCopiedNode"}', value: 1}
           - {labels: '{alertname="SteleRejoining"}', value: 1}
           - {labels: '{alertname="SteleSetAside"}', value: 1}
           - {labels: '{alertname="SteleLogDamaged"}', value: 1}

@@ -26,8 +26,9 @@ public enum Marker {
   CLUSTER_ID("cluster-id"),
   EPOCH("epoch"),
   RESTORED_TERM("restored-term"),
-  /** In {@code raft/}. */
+  /** In {@code raft/}, like the next one. */
   ADDRESSES("addresses"),
+  ACKNOWLEDGED("acknowledged"),
 
   /** Beside data that was set aside. */
   CAUSE("CAUSE"),

@@ -36,6 +36,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final Repairer repairer;
   private final MoveRecorder moves;
   private final PlaceClaim claim;
+  private final Inquiry inquiry;
   private final ScheduledExecutorService thread;
   private final AtomicBoolean leaving = new AtomicBoolean();
 
@@ -62,7 +63,9 @@ public final class MembershipManager implements Membership, AutoCloseable {
             settings, identity, lifecycle, raft, view, channels, confirmer, alarms, thread, ticker);
     this.changes = new MembershipChanges(parts);
     this.repairer = new Repairer(parts, changes);
-    this.moves = new MoveRecorder(parts, changes, repairer);
+    PeerWitness witness = new PeerWitness(parts);
+    this.moves = new MoveRecorder(parts, changes, repairer, witness);
+    this.inquiry = new Inquiry(parts, witness);
     this.claim = new PlaceClaim(settings, lifecycle, channels, ticker);
   }
 
@@ -70,10 +73,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
     return claim;
   }
 
-  /** Called periodically; never blocks. */
+  /** Called periodically; may block on the disk. */
   void maintain() {
     view.noteRemovals();
     repairer.maintain();
+    inquiry.maintain();
   }
 
   /** Sets this node's {@code node.leader-priority}. */

@@ -14,6 +14,7 @@ import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
+import dev.stele.server.port.Witness;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -38,12 +39,15 @@ final class MoveRecorder implements Moves {
   private final ClusterConfiguration cluster;
   private final MembershipChanges changes;
   private final Replacements replacements;
+  private final Witness witness;
   private final Set<String> checking = ConcurrentHashMap.newKeySet();
 
   /** The last objection to each member, so that it is logged once. Belongs to the thread. */
   private final Map<String, String> objections = new HashMap<>();
 
-  MoveRecorder(MembershipParts parts, MembershipChanges changes, Repairer repairer) {
+  MoveRecorder(
+      MembershipParts parts, MembershipChanges changes, Repairer repairer, Witness witness) {
+    this.witness = witness;
     this.parts = parts;
     this.cluster = parts.raft().cluster();
     this.changes = changes;
@@ -61,15 +65,8 @@ final class MoveRecorder implements Moves {
   }
 
   @Override
-  public long lastIndex() {
-    return cluster.lastIndex();
-  }
-
-  @Override
-  public long committedBy(String raftId) {
-    return cluster.raftIds().contains(raftId)
-        ? parts.raft().peerCommits().getOrDefault(RaftIds.node(raftId), -1L)
-        : -1;
+  public Witness witness() {
+    return witness;
   }
 
   @Override
@@ -79,7 +76,7 @@ final class MoveRecorder implements Moves {
       return;
     }
     // Read first, because a member that the leader already reaches keeps committing.
-    long committed = committedBy(cluster.raftId(node.id()));
+    long committed = parts.raft().peerCommits().getOrDefault(node.id(), -1L);
     CompletableFuture<Void> unused =
         ask(node, this::mayTakePart)
             .thenAcceptBothAsync(

@@ -9,8 +9,6 @@ import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Event.Contact;
 import dev.stele.server.lifecycle.Lifecycle;
-import dev.stele.server.lifecycle.MoveRules;
-import dev.stele.server.lifecycle.MoveRules.Instance;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
@@ -18,12 +16,10 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -52,14 +48,12 @@ public final class OwnPlace {
   private final ConfirmationChannels channels;
   private final Ticker ticker;
   private final Moves moves;
-  private final Map<NodeAddress, CompletableFuture<Optional<BelongingResponse>>> asked =
-      new ConcurrentHashMap<>();
+  private final Map<NodeAddress, CompletableFuture<Void>> asked = new ConcurrentHashMap<>();
 
   /** The newest configuration from a peer. It may have members and moves that this node missed. */
   private final AtomicReference<BelongingResponse> heard =
       new AtomicReference<>(BelongingResponse.getDefaultInstance());
 
-  private final AtomicBoolean warned = new AtomicBoolean();
   private @Nullable Long stoppedNanos;
 
   OwnPlace(
@@ -79,13 +73,9 @@ public final class OwnPlace {
 
   /** Never blocks. */
   public Event.Observed observe(Optional<String> logDamage, long elapsedMillis) {
-    Contact contact = contact();
-    if (contact == Contact.FOLLOWS || contact == Contact.LEADS) {
-      raft.arrived();
-    }
     return new Event.Observed(
         raft.cluster().seat(),
-        contact,
+        contact(),
         raft.meta().awaitsEpoch(),
         announces(),
         logDamage,
@@ -124,57 +114,9 @@ public final class OwnPlace {
       return;
     }
     asked.values().removeIf(CompletableFuture::isDone);
-    List<CompletableFuture<Optional<BelongingResponse>>> round =
-        targets().map(node -> asked.computeIfAbsent(node, this::ask)).toList();
-    CompletableFuture<Void> unused =
-        CompletableFuture.allOf(round.toArray(CompletableFuture[]::new))
-            .thenRun(
-                () ->
-                    arriveIfLeaderless(round.stream().flatMap(it -> it.join().stream()).toList()));
-  }
-
-  /** While its peers have a leader, a node that has moved waits until that one calls it. */
-  private void arriveIfLeaderless(List<BelongingResponse> answers) {
-    String self = identity.memberId();
-    List<String> voters = raft.cluster().members().voters().stream().map(NodeAddress::id).toList();
-    List<MoveRules.Witness> witnesses =
-        answers.stream()
-            .filter(it -> !it.getMember().equals(self) || MoveRecorder.takesPart(raft, it))
-            .map(it -> new MoveRules.Witness(it.getMember(), it.getHasLeader(), knowsAddress(it)))
-            .toList();
-    if (MoveRules.mayCampaign(self, isEdited(), voters, witnesses)) {
-      raft.arrived();
-    } else if (raft.isArriving()
-        && !witnesses.isEmpty()
-        && witnesses.stream().noneMatch(MoveRules.Witness::hasLeader)
-        && !warned.getAndSet(true)) {
-      LOG.atWarn()
-          .addKeyValue("node", self)
-          .log(
-              "this node has new addresses, and does not campaign because it may be a copy. Start"
-                  + " the other voters, or list these addresses in a peer's cluster.nodes");
-    }
-  }
-
-  /** A peer up to release 1.0.0 does not say, and a move there means that all settings have it. */
-  private boolean knowsAddress(BelongingResponse answer) {
-    return answer.hasAddress()
-        ? answer.getAddressesList().stream()
-            .map(MoveRecorder::decode)
-            .anyMatch(moves.configured()::equals)
-        : !answer.getMember().equals(identity.memberId());
-  }
-
-  /** The peers, and any other address that the cluster has for this node. */
-  private Stream<NodeAddress> targets() {
-    return Stream.of(
-            raft.cluster().nodes().stream(),
-            raft.cluster().logged(identity.memberId()).stream()
-                .filter(own -> raft.cluster().nodes().size() > 1),
-            heardNodes())
-        .flatMap(nodes -> nodes)
-        .filter(node -> !node.equals(moves.configured()) && !node.api().isEmpty())
-        .distinct();
+    Stream.concat(raft.cluster().nodes().stream(), heardNodes())
+        .filter(node -> !node.id().equals(identity.memberId()) && !node.api().isEmpty())
+        .forEach(node -> asked.computeIfAbsent(node, this::ask));
   }
 
   private Stream<NodeAddress> heardNodes() {
@@ -188,7 +130,7 @@ public final class OwnPlace {
     return raft.cluster().addresses().isEdited(identity.memberId());
   }
 
-  private CompletableFuture<Optional<BelongingResponse>> ask(NodeAddress node) {
+  private CompletableFuture<Void> ask(NodeAddress node) {
     long ownIndex = raft.cluster().members().index();
     BelongingRequest.Builder request =
         BelongingRequest.newBuilder()
@@ -204,14 +146,11 @@ public final class OwnPlace {
     }
     return channels
         .configuration(node, request, ticker.nanos() + ASK_TIMEOUT.toNanos())
-        .handle(
-            (answer, failure) -> {
-              if (failure == null && node.id().equals(identity.memberId())) {
-                twinAnswered(node, ownIndex, answer);
-              } else if (failure == null && isSameHistory(raft, answer)) {
+        .thenAccept(
+            answer -> {
+              if (isSameHistory(raft, answer)) {
                 peerAnswered(ownIndex, answer);
               }
-              return Optional.ofNullable(answer);
             });
   }
 
@@ -240,33 +179,6 @@ public final class OwnPlace {
               elsewhere.get().raft(),
               moves.configured().raft());
     }
-    if (answer.hasCallerCommit() && (elsewhere.isPresent() || raft.isArriving())) {
-      MoveRules.behind(own(), answer.getCallerCommit())
-          .map(Event.DamageFound::new)
-          .ifPresent(lifecycle::report);
-    }
-  }
-
-  private void twinAnswered(NodeAddress node, long ownIndex, BelongingResponse answer) {
-    Instance other = MoveRecorder.instance(answer);
-    if (!answer.hasAddress()) {
-      // Up to release 1.0.0, only the configuration shows how recent the log is.
-      other =
-          new Instance(
-              other.raftId(),
-              node,
-              answer.getConfigurationIndex() >= ownIndex ? moves.lastIndex() : -1);
-    }
-    if (MoveRecorder.takesPart(raft, answer)) {
-      MoveRules.beside(own(), raft.isArriving(), other)
-          .map(Event.DamageFound::new)
-          .ifPresent(lifecycle::report);
-    }
-  }
-
-  /** Sampled after the peer's answer, so that it includes all that this process has stored. */
-  private Instance own() {
-    return new Instance(identity.raftId(), moves.configured(), moves.lastIndex());
   }
 
   static boolean isSameHistory(RatisNode raft, BelongingResponse answer) {

@@ -67,6 +67,7 @@ final class NodeRules {
             "STALLED",
             "LOG_DAMAGED",
             "FOREIGN_PEER",
+            "COPIED_NODE",
             "REJOINING",
             "SET_ASIDE",
             "CERTIFICATE",

@@ -72,6 +72,11 @@ enum Problem {
       "A peer with the data of another cluster or restore is calling %s",
       "Find out which nodes have the data that you need. Stop the others, and keep their data.",
       "disaster-recovery.md#two-histories"),
+  COPIED_NODE(
+      CRITICAL,
+      "A cloned or reverted node is reported by %s",
+      "Stop the clone that the evidence names. For a reverted node, start all voters, and wait until it has caught up.",
+      "change-the-cluster.md#cloned-and-reverted-nodes"),
   REJOINING(
       WARNING,
       "The data was lost on %s, which has not rejoined yet",

@@ -5,16 +5,20 @@ import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.proto.peer.v1.PeerAddress;
 import dev.stele.proto.peer.v1.RejoinQuery;
+import dev.stele.proto.peer.v1.Sighting;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Founding;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.lifecycle.State;
+import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.RaftIds;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.port.Witness;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.RefusedException;
@@ -48,14 +52,19 @@ final class BelongingAnswer {
           .thenApply(complete -> new CallResult.Given<>(complete.build()));
     }
     String caller = call.source().peer().orElseThrow();
-    // A node that has moved calls its own old address.
-    if (request.getCluster().isEmpty() && !caller.equals(context.selfId())) {
+    // Up to release 1.1.0, a node that has moved calls its own old address.
+    if (request.getCluster().isEmpty()
+        && !request.hasProcess()
+        && !caller.equals(context.selfId())) {
       // Before the group is checked, because a restored cluster has another one.
       called(request, request.getClusterId(), Optional.empty());
     }
     boolean isOther = !request.getGroupId().equals(context.peerQueries().groupId());
     if (isOther && membership.comesTo(request.getGroupId(), request.getCluster())) {
       throw new RefusedException(Reason.NO_QUORUM, "", "goes over to that group: ask again");
+    }
+    if (isOther && request.getProcess() != 0 && lifecycle.state().usesRaft()) {
+      membership.moves().ifPresent(moves -> moves.witness().refusedOtherGroup(caller));
     }
     PeerService.checkGroup(context, request.getGroupId());
     if (!request.getCluster().isEmpty() && !request.getReplaces()) {
@@ -65,7 +74,27 @@ final class BelongingAnswer {
       NodeAddress node = movedTo(request, caller);
       membership.moves().ifPresent(moves -> moves.announced(node, request.getEdited()));
     }
-    return CallResult.now(response.build());
+    return callBack(request, caller).thenApply(done -> new CallResult.Given<>(response.build()));
+  }
+
+  private CompletableFuture<?> callBack(BelongingRequest request, String caller) {
+    String raftId = request.getRaftId();
+    Optional<Moves> moves = membership.moves();
+    if (request.getProcess() == 0
+        || moves.isEmpty()
+        || response.getDeniesCaller()
+        || !RaftIds.node(raftId).equals(caller)
+        || membership.repairs().filter(it -> it.raftIds().contains(raftId)).isEmpty()) {
+      return CompletableFuture.completedFuture(true);
+    }
+    return moves
+        .get()
+        .witness()
+        .callBack(raftId, request.getProcess(), request.getSuspectAt())
+        .thenAccept(
+            found ->
+                response.setCallBack(
+                    found.map(BelongingAnswer::encode).orElse(Sighting.getDefaultInstance())));
   }
 
   private static NodeAddress movedTo(BelongingRequest request, String caller) {
@@ -87,25 +116,44 @@ final class BelongingAnswer {
     response
         .setAddress(encode(moves.configured()))
         .addAllAddresses(context.nodes().stream().map(BelongingAnswer::encode).toList())
-        .setLastIndex(lastIndex(moves))
         .setLogClusterId(moves.clusterId())
-        .setCallerCommit(moves.committedBy(request.getRaftId()))
         .setHasLeader(
             context.leadership().standing().leader().isPresent()
                 && context.leadership().standing().contactAgeMillis() < LEADER_SILENCE_MILLIS)
         .setAvoidsRaft(!lifecycle.state().usesRaft());
+    testify(moves.witness(), request.getRaftId());
     try (StateStore.Snapshot snapshot = context.store().snapshot()) {
       response.setDeniesCaller(snapshot.permissions().isDenied(call.caller().principal()));
     }
   }
 
   /** Raft closes its log before the node stops serving. No index may stand for an unknown one. */
-  private static long lastIndex(Moves moves) {
+  private void testify(Witness witness, String raftId) {
     try {
-      return moves.lastIndex();
+      LogPosition committed = witness.committed();
+      LogPosition acknowledged = witness.committedBy(raftId);
+      Witness.Process own = witness.own();
+      response
+          .setProcess(own.id())
+          .setLastIndex(own.last().index())
+          .setLastTerm(own.last().term())
+          .setVoters(witness.voters())
+          .setCommit(committed.index())
+          .setCommitTerm(committed.term())
+          .setCallerCommit(acknowledged.index())
+          .setCallerCommitTerm(acknowledged.term());
     } catch (IllegalStateException closed) {
       throw new RefusedException(Reason.NO_QUORUM, "", "has closed its log: ask again");
     }
+  }
+
+  private static Sighting encode(Witness.Process found) {
+    return Sighting.newBuilder()
+        .setResponded(true)
+        .setProcess(found.id())
+        .setLastTerm(found.last().term())
+        .setLastIndex(found.last().index())
+        .build();
   }
 
   private static PeerAddress encode(NodeAddress node) {

@@ -117,6 +117,7 @@ final class DoctorTest {
             "disk-low[n1]",
             "etcd-quota[n1]",
             "foreign-peer[n1]",
+            "copied-node[n1]",
             "rejoining[n1]",
             "set-aside[n1]",
             "log-damaged[n1]",

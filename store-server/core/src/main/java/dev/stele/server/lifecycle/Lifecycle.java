@@ -16,6 +16,11 @@ public interface Lifecycle {
 
         @Override
         public void report(Event event) {}
+
+        @Override
+        public boolean mayBeCopy() {
+          return false;
+        }
       };
 
   /** The current state. Components that are closing keep the last one in which they were open. */
@@ -27,6 +32,11 @@ public interface Lifecycle {
   /** {@link State#obstacle} for a fresh sample of the node's Raft. */
   default Optional<String> obstacle() {
     return state().obstacle();
+  }
+
+  /** Whether the node needs {@link Evidence} that its data is the member's latest. */
+  default boolean mayBeCopy() {
+    return true;
   }
 
   /** Whether the node set its data aside with a leader's consent, instead of losing it. */

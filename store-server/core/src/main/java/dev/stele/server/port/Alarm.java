@@ -43,6 +43,8 @@ public enum Alarm {
   LOG_DAMAGED,
   /** A peer with the data of another cluster or restore keeps calling, and is refused. */
   FOREIGN_PEER,
+  /** A clone of a member is calling this node, or this node runs on an earlier copy of its data. */
+  COPIED_NODE,
   /** The node has lost its data, and does not have its place in the cluster back yet. */
   REJOINING,
   /** The data directory holds damaged data that the node has set aside. */

@@ -11,11 +11,7 @@ public interface Moves {
   /** The cluster id of this node's log; empty if it has none yet. */
   String clusterId();
 
-  /** The index of the last entry in this node's log or snapshot; -1 if it has none. */
-  long lastIndex();
-
-  /** The highest index that this incarnation is known to have committed; -1 if there is none. */
-  long committedBy(String raftId);
+  Witness witness();
 
   /**
    * A member runs at other addresses than its log has. The leader checks and records them.

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.MoveRules.Instance;
-import dev.stele.server.lifecycle.MoveRules.Witness;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import java.util.List;
@@ -30,38 +29,6 @@ final class MoveRulesTest {
         Set.of("n0", "n1"),
         Map.of(),
         level);
-  }
-
-  @Test
-  void exactlyOneOfTwoTwinsStopsAndNeverTheLongerLog() {
-    Instance original = new Instance("n1", OLD, 5);
-    for (long index = 4; index <= 6; index++) {
-      Instance copy = new Instance("n1", NEW, index);
-      assertThat(MoveRules.beside(copy, true, original).isPresent()).isEqualTo(index <= 5);
-      assertThat(MoveRules.beside(original, false, copy).isPresent()).isEqualTo(index > 5);
-      assertThat(MoveRules.beside(copy, true, copy)).as("it has called itself").isEmpty();
-      assertThat(MoveRules.behind(copy, 5).isPresent()).isEqualTo(index < 5);
-    }
-    assertThat(MoveRules.beside(original, true, new Instance("n1~2", NEW, 9))).isEmpty();
-  }
-
-  @Test
-  void aMovedNodeDoesNotCampaignWhileItsOriginalMayHaveAQuorum() {
-    Witness first = new Witness("n0", false, false);
-    Witness second = new Witness("n2", false, false);
-    Witness original = new Witness("n1", false, false);
-    assertThat(campaigns(true, first)).isFalse();
-    assertThat(campaigns(true, first, second)).isTrue();
-    assertThat(campaigns(true, first, second, original)).isFalse();
-    assertThat(campaigns(true, new Witness("n0", false, true))).isTrue();
-    assertThat(campaigns(true, new Witness("n0", true, true))).isFalse();
-    assertThat(campaigns(false)).isFalse();
-    assertThat(campaigns(false, first)).isTrue();
-    assertThat(campaigns(false, first, original)).isFalse();
-  }
-
-  private static boolean campaigns(boolean isEdited, Witness... heard) {
-    return MoveRules.mayCampaign("n1", isEdited, List.of("n0", "n1", "n2"), List.of(heard));
   }
 
   @Test

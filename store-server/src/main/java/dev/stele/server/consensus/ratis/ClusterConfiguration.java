@@ -135,12 +135,6 @@ public final class ClusterConfiguration implements Nodes {
     return !address(self).equals(logged(self));
   }
 
-  /** See {@link dev.stele.server.port.Moves#lastIndex}. */
-  public long lastIndex() {
-    return Math.max(
-        division.getRaftLog().getNextIndex() - 1, division.getRaftLog().getLastCommittedIndex());
-  }
-
   /** Ids of nodes that were removed, as the configuration lists them. */
   public Set<String> removed() {
     return known().removed();

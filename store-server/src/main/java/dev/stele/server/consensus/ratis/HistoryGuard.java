@@ -128,6 +128,10 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
     return known().cluster().toStringUtf8();
   }
 
+  boolean knowsEpoch() {
+    return !known().epoch().isEmpty();
+  }
+
   boolean hasOtherEpoch(long epoch) {
     return known().epoch().stream().anyMatch(own -> own != epoch);
   }
@@ -169,7 +173,7 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
     report(peer, "is of another restore, was not restored, or has another cluster name");
   }
 
-  private IOException refuse(RaftRpcRequestProto addresses, String what) {
+  IOException refuse(RaftRpcRequestProto addresses, String what) {
     return new IOException(report(addresses.getRequestorId().toStringUtf8(), what));
   }
 

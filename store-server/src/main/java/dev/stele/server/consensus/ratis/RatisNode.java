@@ -20,6 +20,7 @@ import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.lifecycle.Evidence;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
@@ -28,6 +29,7 @@ import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Membership.Members;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
@@ -51,6 +53,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
@@ -98,6 +101,7 @@ public final class RatisNode {
   private final LogWorkerCheck logWorker = new LogWorkerCheck();
   private final LogFeed feed;
   private final HistoryGuard history;
+  private final OwnEvidence evidence;
 
   private final ElectionTimeouts timeouts;
   private final ClientId client = ClientId.randomId();
@@ -105,7 +109,6 @@ public final class RatisNode {
 
   private volatile boolean started;
   private volatile boolean closing;
-  private volatile boolean arrived;
 
   /**
    * Prepares Ratis without joining the cluster yet. The caller owns the store, and closes it after
@@ -144,6 +147,7 @@ public final class RatisNode {
     this.holds = new CopyHolds(ticker);
     this.denied = new DeniedNodes(store, lifecycle);
     this.history = historyGuard(lifecycle, ticker);
+    this.evidence = ownEvidence(lifecycle);
     this.stateMachine =
         new StoreStateMachine(
             store, after, ticker, meters, faults, this::notifyRole, votes, appended, settings);
@@ -160,9 +164,9 @@ public final class RatisNode {
                 groupId.getUuid().toString(),
                 settings.raftListen(),
                 hooks.network(),
-                votes.guard(() -> health.mayStand() && !isArriving()),
+                votes.guard(() -> health.mayStand() && evidence.mayCampaign()),
                 age::heard,
-                history,
+                new CopyGuard(history, evidence, this::division, store::applied, lifecycle),
                 new SnapshotInstallHandler(this::division, holds, copyNeeded),
                 ticker,
                 settings.electionTimeoutMin(),
@@ -232,6 +236,28 @@ public final class RatisNode {
         ticker);
   }
 
+  private OwnEvidence ownEvidence(Lifecycle lifecycle) throws IOException {
+    OwnEvidence own = new OwnEvidence(settings.raftDirectory(), this::sample);
+    if (!lifecycle.mayBeCopy()) {
+      own.update(known -> known.asked().called());
+    }
+    return own;
+  }
+
+  private Evidence.Own sample() {
+    Members members = cluster.members();
+    List<String> voters =
+        Stream.concat(members.voters().stream(), members.leaving().stream())
+            .map(NodeAddress::id)
+            .toList();
+    return new Evidence.Own(
+        settings.selfId(),
+        voters,
+        division.getInfo().isLeader(),
+        positions().last(),
+        positions()::termAt);
+  }
+
   private void notifyRole() {
     onLeadership.run();
     status.leadershipChanged();
@@ -292,14 +318,13 @@ public final class RatisNode {
                         now.raft()));
   }
 
-  /** Whether this node has new addresses, and does not campaign yet because it may be a copy. */
-  public boolean isArriving() {
-    return !arrived && cluster.hasMoved();
+  /** What the peers know about this node. */
+  public OwnEvidence evidence() {
+    return evidence;
   }
 
-  /** Ends {@link #isArriving}. */
-  public void arrived() {
-    arrived = true;
+  public LogPositions positions() {
+    return new LogPositions(division);
   }
 
   /** The thread that sends entries to the followers. It exists from {@link #start} on. */
@@ -438,9 +463,19 @@ public final class RatisNode {
     return history.clusterId();
   }
 
+  /** Whether this node's data has an epoch, even before a flush. */
+  public boolean knowsEpoch() {
+    return history.knowsEpoch();
+  }
+
   /** Whether this node's data has an epoch that is not {@code epoch}, even before a flush. */
   public boolean hasOtherEpoch(long epoch) {
     return history.hasOtherEpoch(epoch);
+  }
+
+  /** Adds to {@link #foreignPeer}. */
+  public void refusedOtherGroup(String peer) {
+    history.refusedOtherGroup(peer);
   }
 
   /** Describes a peer of another history that was refused lately. Never blocks. */

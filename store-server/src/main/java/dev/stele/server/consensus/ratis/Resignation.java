@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import org.apache.ratis.protocol.RaftPeerId;
 
@@ -16,6 +17,7 @@ public final class Resignation {
   private final LeadershipTransfer transfer;
   private final HealthRule health;
   private final BooleanSupplier isRunning;
+  private final AtomicBoolean givingWay = new AtomicBoolean();
   private final ExecutorService resigning =
       Executors.newSingleThreadExecutor(WorkerThread.named("stele-resign"));
 
@@ -57,8 +59,28 @@ public final class Resignation {
 
   /** See {@link dev.stele.server.port.Membership#resign}. */
   public void resign(String successor) {
+    later(() -> yieldLeadership(RaftPeerId.valueOf(cluster.raftId(successor))));
+  }
+
+  /** Begins to {@link #handOver}, unless that is in progress. Never blocks. */
+  public void giveWay() {
+    if (givingWay.compareAndSet(false, true)) {
+      later(
+          () -> {
+            try {
+              handOver();
+            } catch (InterruptedException e) {
+              Thread.currentThread().interrupt();
+            } finally {
+              givingWay.set(false);
+            }
+          });
+    }
+  }
+
+  private void later(Runnable step) {
     try {
-      resigning.execute(() -> yieldLeadership(RaftPeerId.valueOf(cluster.raftId(successor))));
+      resigning.execute(step);
     } catch (RejectedExecutionException e) {
       if (!resigning.isShutdown()) {
         throw e;

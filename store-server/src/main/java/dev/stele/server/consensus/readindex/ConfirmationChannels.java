@@ -210,6 +210,13 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
     return once(link(node), request.setGroupId(groupId).build(), deadlineNanos);
   }
 
+  /** Asks a member over the connection that reads use, without any effect on its lifecycle. */
+  public CompletableFuture<BelongingResponse> inquire(
+      String member, BelongingRequest.Builder request, long deadlineNanos) {
+    BelongingRequest built = request.setGroupId(groupId).setProcess(request.getProcess()).build();
+    return call(member, deadlineNanos, (peer, observer) -> peer.belonging(built, observer));
+  }
+
   /**
    * Asks a node that is about to be added to the cluster with the name {@code cluster}. If
    * necessary the node then changes to this cluster's Raft group, and can't be reached until it

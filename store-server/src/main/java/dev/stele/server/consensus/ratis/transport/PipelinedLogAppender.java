@@ -188,7 +188,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private void converseUntilStopped() throws InterruptedException, IOException {
     while (isRunning()) {
       try {
-        converse();
+        if (settings.history().mayAppend(getFollowerId())) {
+          converse();
+        } else {
+          boolean unusedWoken = work.tryAcquire(tickMillis, TimeUnit.MILLISECONDS);
+        }
       } catch (InterruptedIOException e) {
         throw e;
       } catch (DamagedEntryException e) {

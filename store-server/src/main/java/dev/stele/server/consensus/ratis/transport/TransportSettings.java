@@ -18,6 +18,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
@@ -103,6 +104,11 @@ public record TransportSettings(
      * Throws unless this node takes part in Raft. Without connections it neither votes nor stores.
      */
     default void requireRaft() throws IOException {}
+
+    /** Whether a leader may begin to send its log. An only voter is elected without asking. */
+    default boolean mayAppend(RaftPeerId follower) {
+      return true;
+    }
 
     /** An authenticated peer was refused, because it expects another node at this address. */
     default void misaddressed(String peer) {}
