@@ -6,7 +6,6 @@ import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.InboundConnection;
-import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.RaftIds;
 import dev.stele.tls.TlsContext;

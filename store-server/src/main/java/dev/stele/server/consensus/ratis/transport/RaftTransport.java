@@ -6,7 +6,6 @@ import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.Handshake.CalledHandshake;
-import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
 import dev.stele.server.consensus.ratis.transport.TransportThreads.HostPort;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;

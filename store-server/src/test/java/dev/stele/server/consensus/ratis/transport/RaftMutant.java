@@ -44,7 +44,7 @@ public enum RaftMutant {
       "DirectCommit", "nodes != configuration", "configuration == null", "durability", 103),
   READ_BEFORE_LEADER_IS_READY("LeadershipConfirmer", "raft.leaderReady()", "true", "stale read", 1),
   APPEND_IS_ACKNOWLEDGED_AFTER_A_VOTE(
-      "InboundConnections",
+      "RaftRequestHandler",
       "taken && division().getInfo().getCurrentTerm() > leaderTerm",
       "false",
       "leader completeness",
@@ -61,13 +61,13 @@ public enum RaftMutant {
       "VoteRule", "newTerm || (binding && upToDate)", "newTerm", "durable vote", 13),
   VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 19),
   VOTE_IS_SENT_BEFORE_ITS_SYNC(
-      "InboundConnections",
+      "RaftRequestHandler",
       "sendReply(caller, call, work.run(), 0);",
       "caller.answer(call, work.run());",
       "durable vote",
       1),
   APPEND_IS_ACKNOWLEDGED_BEFORE_THE_TERM_IS_SYNCED(
-      "InboundConnections", "settings.votes().isDurable(term)", "true", "durable term", 2),
+      "RaftRequestHandler", "settings.votes().isDurable(term)", "true", "durable term", 2),
   FORGOTTEN_CONFIGURATION_IS_NOT_RESTORED(
       "RaftRoles", "restoreConfigurations(division, committed);", "", "configuration", 1),
   LATER_TERM_CONFIRMS_A_READ(
@@ -120,7 +120,7 @@ public enum RaftMutant {
 
   /** Fixed in e7e52262. */
   HISTORY_IS_CHECKED_ONLY_FOR_APPENDS_AND_VOTES(
-      "InboundConnections",
+      "RaftRequestHandler",
       "settings.history().admit(addresses, request);",
       "if (request instanceof AppendEntriesRequestProto"
           + " || request instanceof RequestVoteRequestProto)"

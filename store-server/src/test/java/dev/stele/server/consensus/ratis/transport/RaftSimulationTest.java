@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Simulates clusters of three and five nodes, and checks {@link SimInvariants} and recovery.
  *
  * <p>The production code replicates ({@link PipelinedLogAppender}, {@link AppendPipeline}, {@link
- * SnapshotNotifier}), handles requests ({@link InboundConnections}), votes ({@link VoteRule}),
+ * SnapshotNotifier}), handles requests ({@link RaftRequestHandler}), votes ({@link VoteRule}),
  * commits ({@link DirectCommit}) and admits reads at every node. {@link SimLoader} links it against
  * models of Ratis, the network and the disk.
  *

@@ -6,7 +6,6 @@ import dev.stele.server.consensus.ratis.InstallRequest;
 import dev.stele.server.consensus.ratis.SimParts;
 import dev.stele.server.consensus.ratis.SnapshotInstallHandler;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
-import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
