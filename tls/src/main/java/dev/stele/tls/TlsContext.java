@@ -2,10 +2,12 @@
 package dev.stele.tls;
 
 import dev.stele.tls.CheckingTrustManager.Check;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyManagementException;
@@ -53,6 +55,9 @@ public final class TlsContext implements ServerTls {
 
   /** A relay's id as a peer starts with this. */
   private static final String RELAY = "relay/";
+
+  /** With an empty SETTINGS frame (RFC 9113, 3.4). A server responds with its own. */
+  private static final String HTTP2_PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
 
   private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -533,7 +538,7 @@ public final class TlsContext implements ServerTls {
 
   /**
    * Connects to the node {@code id} to check that it accepts TLS and presents that node's
-   * certificate. Blocks.
+   * certificate. After {@link #ofHostNode}, it must also accept this one's. Blocks.
    *
    * @throws SSLException if the check fails
    * @throws IOException if the node is unreachable
@@ -548,7 +553,23 @@ public final class TlsContext implements ServerTls {
           (SSLSocket)
               sockets.createSocket(plain, address.getHostString(), address.getPort(), true)) {
         socket.startHandshake();
+        if (isByHost()) {
+          awaitAcceptance(socket);
+        }
       }
+    }
+  }
+
+  /** In TLS 1.3, the handshake ends before the server has checked this side's certificate. */
+  private static void awaitAcceptance(SSLSocket socket) throws IOException {
+    try {
+      socket.getOutputStream().write(HTTP2_PREFACE.getBytes(StandardCharsets.US_ASCII));
+      if (socket.getInputStream().read() < 0) {
+        throw new EOFException("the node closed the connection");
+      }
+    } catch (SSLException e) {
+      String why = CertificateProblem.explain(e).orElse("the peer ended the connection");
+      throw new SSLException(why, new CertificateProblem(why, e));
     }
   }
 

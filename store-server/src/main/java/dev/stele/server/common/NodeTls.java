@@ -128,6 +128,12 @@ public final class NodeTls {
     return mode == Mode.ALLOW && !(listensWithHttp() && certificates instanceof EtcdTls);
   }
 
+  /** Whether a listener that has {@code certificates} identifies its callers by theirs. */
+  public boolean identifiesCallers(ServerTls certificates) {
+    // While all peer URLs have http, the peers' CA grants nothing: peers have the secret.
+    return !listensWithHttp() || !httpsMembers.isEmpty() || certificates instanceof EtcdTls;
+  }
+
   /** Why peers refuse this node's certificate by its dates; empty if it needs none. */
   public Optional<String> expired() {
     return listensWithHttp() && httpsMembers.isEmpty()

@@ -37,7 +37,7 @@ public final class TlsProbe {
   }
 
   private void probe(TlsContext own, NodeAddress node) {
-    // In TLS 1.3, the handshake ends before the peer has rejected this node's certificate.
+    // The peer's rejection would not name the cause.
     Optional<String> expired = own.expired().filter(why -> tls.listensWithHttp());
     if (expired.isPresent()) {
       learned(node, false, expired.get());

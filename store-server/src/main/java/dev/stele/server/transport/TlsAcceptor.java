@@ -322,6 +322,7 @@ public final class TlsAcceptor implements AutoCloseable {
         if (ended.isSuccess()) {
           context
               .peer(own.engine().getSession())
+              .filter(peer -> tls.identifiesCallers(context))
               .ifPresent(peer -> identified(handler.channel(), peer));
           ConnectionTrust.monitor(handler.channel(), context, own.engine());
           handler.pipeline().remove(this);

@@ -8,20 +8,28 @@ import static org.awaitility.Awaitility.await;
 import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.ListRequest;
+import dev.stele.proto.v1.ListResponse;
 import dev.stele.server.api.etcd.member.PeerSchemes;
 import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.transport.TlsAcceptor;
 import dev.stele.server.transport.call.Credentials;
+import dev.stele.tls.TlsContext;
+import dev.stele.tls.TlsFiles;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
+import io.grpc.TlsChannelCredentials;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
@@ -130,6 +138,82 @@ final class PeerSchemeTest {
       String plain = a.clientUrl.replace("https", "http");
       assertThat(ServedMember.run(directory, "etcdctl --endpoints=" + plain + " get key"))
           .contains("TLS only");
+    }
+  }
+
+  /** In TLS 1.3, the handshake ends before the server has rejected the client's certificate. */
+  @Test
+  void membersWithHttpWorkIfOnlyOneTrustsTheOther() throws Exception {
+    ServedMember.issue(directory, "next-ca", "");
+    ServedMember.issue(
+        directory,
+        "next",
+        " -CA next-ca.crt -CAkey next-ca.key -addext basicConstraints=CA:FALSE"
+            + " -addext extendedKeyUsage=clientAuth,serverAuth -addext subjectAltName=IP:127.0.0.1");
+    Files.writeString(
+        directory.resolve("both.crt"),
+        Files.readString(directory.resolve("ca.crt"))
+            + Files.readString(directory.resolve("next-ca.crt")));
+    try (ServedMember a = member("a");
+        ServedMember b = member("b")) {
+      String founders = "--initial-cluster=a=" + url(a, "http") + ",b=" + url(b, "http");
+      restart(a, "http", founders);
+      restart(
+          b,
+          "http",
+          founders,
+          "--peer-cert-file=next.crt",
+          "--peer-key-file=next.key",
+          "--peer-trusted-ca-file=both.crt");
+      assertWrites(a, b);
+
+      eventually(
+          () ->
+              assertThat(b.etcdctl(updateCommand(b, b, "https")))
+                  .contains("member b cannot reach member a with TLS"));
+    }
+  }
+
+  @Test
+  void thePeerCaAdmitsNoClientUntilAMemberHasHttps() throws Exception {
+    ServedMember.issue(directory, "client-ca", "");
+    try (ServedMember a = member("a")) {
+      restart(a, "http", "--trusted-ca-file=client-ca.crt");
+      assertThat(list(a.ready(), "root")).contains("refuses anonymous callers");
+
+      restart(a, "https", "--trusted-ca-file=client-ca.crt");
+      assertThat(list(a.ready(), "root")).isEqualTo("OK");
+    }
+  }
+
+  /** The outcome of a read at the API port, by the client with this certificate. */
+  private String list(ServedMember member, String client) throws Exception {
+    TlsContext tls =
+        TlsContext.ofClient(
+            new TlsFiles(
+                directory.resolve("ca.crt"),
+                Optional.of(directory.resolve(client + ".crt")),
+                Optional.of(directory.resolve(client + ".key")),
+                Optional.empty()));
+    ManagedChannel channel =
+        Grpc.newChannelBuilder(
+                PeerUrl.parse(member.peerUrl).orElseThrow().apiAddress(),
+                TlsChannelCredentials.newBuilder()
+                    .keyManager(tls.keys())
+                    .trustManager(tls.servers())
+                    .build())
+            .proxyDetector(any -> null)
+            .build();
+    try {
+      ListResponse unused =
+          FactsGrpc.newBlockingStub(channel)
+              .withDeadlineAfter(ServedMember.TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+              .list(ListRequest.getDefaultInstance());
+      return "OK";
+    } catch (StatusRuntimeException e) {
+      return e.getStatus().toString();
+    } finally {
+      channel.shutdownNow();
     }
   }
 
