@@ -30,6 +30,7 @@ public final class CallerHistory {
   private final RecentClients plaintext;
   private final RecentClients anonymous;
   private final MissingRights rights;
+  private final LostRights lost;
   private final RecentTable<String, String> servers;
   private final Map<Object, Principal> keepAlives = new ConcurrentHashMap<>();
   private volatile long modeRevision = NOT_OBSERVING;
@@ -41,6 +42,7 @@ public final class CallerHistory {
     plaintext = new RecentClients(ticker);
     anonymous = new RecentClients(ticker);
     rights = new MissingRights(ticker);
+    lost = new LostRights(ticker);
     servers = new RecentTable<>(ticker);
   }
 
@@ -57,6 +59,11 @@ public final class CallerHistory {
   /** What only the mode {@code observe} lets through. */
   public MissingRights rights() {
     return rights;
+  }
+
+  /** What callers may have used before it was revoked. */
+  public LostRights lost() {
+    return lost;
   }
 
   /** Records a stream that renews leases, until {@link #keepAliveClosed}. */
@@ -118,6 +125,7 @@ public final class CallerHistory {
     plaintext.expire();
     anonymous.expire();
     rights.expire();
+    lost.expire();
     servers.expire();
   }
 }

@@ -169,7 +169,7 @@ public final class MissingRights {
                   .at(view.meta().featureLevel());
           needs.values().removeIf(nanos -> now - nanos > period.toNanos());
           needs.keySet().removeIf(need -> need.isMet(view, rights));
-          if (!needs.isEmpty() && !isShutOut(view.permissions(), subject)) {
+          if (!needs.isEmpty() && !view.permissions().isShutOut(subject.name(), subject.groups())) {
             all.add(
                 new Unmet(
                     subject.name(),
@@ -178,15 +178,6 @@ public final class MissingRights {
           }
         });
     return all;
-  }
-
-  /** Whether the caller is refused already, with any credential and in every mode. */
-  private static boolean isShutOut(Permissions permissions, Subject subject) {
-    String name = subject.name();
-    return (name.startsWith(Principal.TOKEN)
-            && !permissions.hasToken(name.substring(Principal.TOKEN.length())))
-        || permissions.isDenied(
-            new Principal(name, Principal.Kind.CLIENT, "", subject.groups(), Long.MAX_VALUE));
   }
 
   /** Whether no need of the last {@code period} was dropped for lack of space. */

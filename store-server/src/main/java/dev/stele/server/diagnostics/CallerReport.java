@@ -48,6 +48,9 @@ final class CallerReport {
   private final RelayRoster relays;
   private long authRevision;
 
+  /** Those at {@link #authRevision}. */
+  private Permissions known = Permissions.NONE;
+
   CallerReport(ServerContext context, Executor readers) {
     this.context = context;
     this.readers = readers;
@@ -65,6 +68,10 @@ final class CallerReport {
             permissions.isOpen() || permissions.isEnforced()
                 ? CallerHistory.NOT_OBSERVING
                 : snapshot.fact(Permissions.MODE).orElseThrow().modRevision());
+        if (history.isObserving() && !known.isOpen() && !known.isEnforced()) {
+          history.lost().changed(authRevision, known, permissions);
+        }
+        known = permissions;
       }
     }
     if (context.membership().relay().isEmpty()) {
@@ -138,12 +145,22 @@ final class CallerReport {
           .setRefusesAnonymous(
               Stream.concat(streams.stream(), calls.stream())
                   .anyMatch(unmet -> unmet.caller().equals(Principal.ANONYMOUS.name())))
-          .addAllAnonymous(bounded(clients(history.anonymous(), period)));
+          .addAllAnonymous(bounded(clients(history.anonymous(), period)))
+          .addAllGaps(bounded(lost(period, snapshot.permissions())));
     }
     requireWhole(period, observed.get(), "began observing", report);
-    if (!history.rights().covers(period)) {
+    if (!history.rights().covers(period) || !history.lost().covers(period)) {
       overflow(report);
     }
+  }
+
+  private List<String> lost(Duration period, Permissions now) {
+    return history.lost().within(period, now).entrySet().stream()
+        .map(
+            each ->
+                "%s may have used what it lost within the period: %s"
+                    .formatted(each.getKey(), some(each.getValue().stream())))
+        .toList();
   }
 
   private static boolean includes(MissingRights.Unmet open, MissingRights.Unmet past) {

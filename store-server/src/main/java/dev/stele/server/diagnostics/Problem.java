@@ -248,7 +248,7 @@ enum Problem {
   CALLERS_UNKNOWN(
       WARNING,
       "Some callers of %s are unknown",
-      "Keep every node and relay running this release for a whole --period: with tls.mode: allow, or in the mode observe.",
+      "Keep every node and relay running this release for a whole --period: with tls.mode: allow, or in the mode observe. Grant lost rights again, or wait until the loss is older than --period.",
       "security.md#an-existing-cluster");
 
   private final Severity severity;

@@ -54,12 +54,15 @@ public final class CallRights {
    * and limits. Transactions have no such exception, because their rules are replicated.
    */
   public void requireGet(Snapshot snapshot, Call call, Key key) {
-    boolean isOwnPolicy =
-        key.kind().equals(KindNames.KIND)
-            && snapshot.meta().hasPermissions()
-            && rights(snapshot, call.caller().principal()).usesKind(key.name());
-    if (!isOwnPolicy) {
+    if (!key.kind().equals(KindNames.KIND) || !snapshot.meta().hasPermissions()) {
       requireRead(snapshot, call, key, "key");
+      return;
+    }
+    Principal caller = call.caller().principal();
+    Rights rights = rights(snapshot, caller);
+    if (!rights.usesKind(key.name())) {
+      Need need = new Need.OfPolicy(key);
+      require(rights, rights.key(Access.READ, key), caller, "key", need, need::text);
     }
   }
 

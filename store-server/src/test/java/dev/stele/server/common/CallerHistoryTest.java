@@ -80,6 +80,54 @@ final class CallerHistoryTest {
     return unmet(HOUR).stream().flatMap(it -> it.needs().stream()).map(Need::text).toList();
   }
 
+  /** Changes a permission as a node in the mode {@code observe} sees it. */
+  private void change(String name, String body) {
+    permit("mode", "observe");
+    Permissions before = permissions;
+    permit(name, body);
+    history.lost().changed(nanos.incrementAndGet(), before, permissions);
+  }
+
+  private String lost() {
+    return history.lost().within(HOUR, permissions).toString();
+  }
+
+  @Test
+  void aLostRightCountsUntilItIsCoveredAgainOrOld() {
+    grant("*", "write a/b/\nread cluster\nread watcher:w");
+    change("role/r", "write a/\nread cluster\nread watcher:*");
+    assertThat(lost()).isEqualTo("{}");
+    change("role/r", "write a/b/");
+    assertThat(lost()).isEqualTo("{*=[read cluster, read watcher:*, write a/]}");
+    change("role/r", "write /\nread cluster");
+    assertThat(lost()).isEqualTo("{*=[read watcher:*]}");
+    pass(HOUR.plusSeconds(1));
+    assertThat(lost()).isEqualTo("{}");
+  }
+
+  @Test
+  void grantsTenantsAndLimitsCanTakeRightsAway() {
+    permit("tenant/t", "etcd /old/");
+    grant("job", "write tenant:t");
+    permit("grant/root", "name root\nname gone\nname token:deleted\nrole admin");
+    permit("deny/gone", "gone");
+    change("tenant/t", "etcd /new/");
+    change("grant/root", "name other\nrole admin");
+    change("grant/small", "name team-*\nlimit writes 5");
+    assertThat(lost())
+        .isEqualTo("{job=[write tenant:t], root=[the role admin], team-*=[more than 5 writes]}");
+  }
+
+  @Test
+  void tooManyLossesLeaveThePeriodUncovered() {
+    grant("job", "write a/0");
+    for (int i = 1; i <= 33; i++) {
+      assertThat(history.lost().covers(HOUR)).isTrue();
+      change("role/r", "write a/" + i);
+    }
+    assertThat(history.lost().covers(HOUR)).isFalse();
+  }
+
   @Test
   void callerBlocksUntilAllItsNeedsAreGranted() {
     rights.add(JOB, write("a/1"));

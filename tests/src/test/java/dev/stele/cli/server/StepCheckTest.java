@@ -154,6 +154,37 @@ final class StepCheckTest {
   }
 
   @Test
+  void aRightThatIsRevokedWithinThePeriodMayHaveBeenUsed() {
+    succeed("auth role set job write_desired/nightly/");
+    succeed("auth grant job cron");
+    succeed("auth mode observe");
+    awaitCheck("enforce", "enforce is safe");
+
+    // This replaces the role's rules.
+    succeed("auth role set job write_desired/weekly/");
+    assertThat(run("doctor --before enforce"))
+        .contains(
+            "client/cron may have used what it lost within the period: write desired/nightly/");
+    awaitCheck("enforce", "enforce is safe");
+
+    succeed("auth role set job write_desired/");
+    assertThat(run("doctor --before enforce")).doesNotContain("cron");
+  }
+
+  @Test
+  void aUserOfAKindNeedsNoRuleToGetItsPolicy() {
+    succeed("kind set app --type json");
+    succeed("auth mode observe");
+    assertThat(run(cluster.client("bob"), cluster.endpoints().get(0), "get kind/app"))
+        .endsWith("code 0");
+    assertThat(run("doctor --before enforce")).containsPattern("bob may not .*read kind/app");
+
+    succeed("auth role set app read_app/");
+    succeed("auth grant app bob");
+    assertThat(run("doctor --before enforce")).doesNotContain("bob");
+  }
+
+  @Test
   void relaysAndTheirCallersAreChecked() throws InterruptedException {
     try (LocalRelay plain = new LocalRelay(cluster, "us").start().ready()) {
       awaitCheck("require-tls", "plaintext-peers.*relay/us: has tls.mode: off.*code 1");

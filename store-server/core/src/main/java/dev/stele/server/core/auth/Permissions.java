@@ -24,6 +24,9 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The combined content of all facts of kind {@code stele-auth}. Immutable: each changed fact
@@ -319,6 +322,34 @@ public final class Permissions {
       }
     }
     return Rights.of(mode, admin, backup, held, limits, tenants);
+  }
+
+  /**
+   * What each name in a grant could do with {@code earlier}, and cannot do now. Names that are
+   * refused in every mode are left out. No replicated rule depends on this.
+   */
+  public SortedMap<String, List<String>> lostSince(Permissions earlier) {
+    SortedMap<String, List<String>> lost = new TreeMap<>();
+    Stream.concat(earlier.grants.all().stream(), grants.all().stream())
+        .flatMap(grant -> grant.names().stream())
+        .distinct()
+        .filter(name -> name.endsWith(Grant.ANY_END) || !isShutOut(name, List.of()))
+        .forEach(
+            name -> {
+              // A wildcard matches itself, except for the bare one.
+              String caller = name.equals(Grant.ANY_END) ? "?" : name;
+              List<String> rights = ofName(caller).lostSince(earlier.ofName(caller));
+              if (!rights.isEmpty()) {
+                lost.put(name, rights);
+              }
+            });
+    return lost;
+  }
+
+  /** Whether the caller is refused with any credential, and in every mode. */
+  public boolean isShutOut(String name, List<String> groups) {
+    return (name.startsWith(Principal.TOKEN) && !hasToken(name.substring(Principal.TOKEN.length())))
+        || isDenied(new Principal(name, Kind.CLIENT, "", groups, Long.MAX_VALUE));
   }
 
   /** Whether the enforced rules would prevent {@code caller} from reverting them. */

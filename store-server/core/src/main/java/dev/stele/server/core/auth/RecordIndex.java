@@ -3,6 +3,7 @@ package dev.stele.server.core.auth;
 
 import dev.stele.server.core.model.PersistentMap;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -38,6 +39,10 @@ final class RecordIndex<R> {
 
   Optional<R> get(String name) {
     return records.get(name);
+  }
+
+  Collection<R> all() {
+    return records.toMap().values();
   }
 
   /** The names of the records that contain {@code term}. */

@@ -9,6 +9,7 @@ import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -175,6 +176,55 @@ public final class Rights {
         .filter(rule -> rule.access() == Access.READ)
         .filter(rule -> !rule.isCluster() && !rule.isWatcher() && !rule.isTenant())
         .flatMap(rule -> rule.keys().stream());
+  }
+
+  /** The built-in roles, rules and quotas of {@code earlier} that these rights do not cover. */
+  List<String> lostSince(Rights earlier) {
+    if (earlier.admin && !admin) {
+      return List.of("the role " + Permissions.ADMIN);
+    }
+    List<String> lost = new ArrayList<>();
+    if (earlier.backup && !backup && !admin) {
+      lost.add("the role " + Permissions.BACKUP);
+    }
+    for (CompiledRole role : earlier.roles) {
+      boolean isKept = roles.contains(role);
+      role.rules().stream()
+          .filter(rule -> (rule.isTenant() || !isKept) && !allows(rule, earlier.tenants))
+          .forEach(rule -> lost.add(rule.access().verb() + rule.target()));
+    }
+    for (CallerLimit now : limits.values()) {
+      if (earlier.limit(now.of()).map(was -> was.most() > now.most()).orElse(true)) {
+        lost.add("more than " + now.most() + " " + now.of().word());
+      }
+    }
+    return lost;
+  }
+
+  /** Whether these rights allow all that {@code rule} did with the tenants {@code defined}. */
+  private boolean allows(Rule rule, Tenants defined) {
+    Access access = rule.access();
+    if (rule.isCluster()) {
+      return cluster(access) == Verdict.ALLOWED;
+    }
+    if (rule.isWatcher()) {
+      return watchers(access, rule.watchers()) == Verdict.ALLOWED;
+    }
+    if (!rule.isTenant()) {
+      return allowsAll(access, rule.keys().stream());
+    }
+    return defined
+        .byName()
+        .get(rule.tenant())
+        .map(
+            was ->
+                tenant(access, rule.tenant()) == Verdict.ALLOWED
+                    && allowsAll(access, was.etcdPrefixes().stream().map(Tenants::keysOf)))
+        .orElse(true);
+  }
+
+  private boolean allowsAll(Access access, Stream<KeyRange> ranges) {
+    return ranges.allMatch(keys -> range(access, keys) == Verdict.ALLOWED);
   }
 
   private Stream<Rule> allRules() {

@@ -56,6 +56,19 @@ public sealed interface Need {
     }
   }
 
+  /** To get the policy at {@code key}, which the users of its kind may do without a rule. */
+  record OfPolicy(Key key) implements Need {
+    @Override
+    public boolean isMet(View view, Rights rights) {
+      return rights.usesKind(key.name()) || rights.key(Access.READ, key) == Verdict.ALLOWED;
+    }
+
+    @Override
+    public String text() {
+      return Access.READ.verb() + key;
+    }
+  }
+
   /** To read or write all keys that can be in a range. */
   record OfRange(Access access, KeyRange range) implements Need {
     @Override
