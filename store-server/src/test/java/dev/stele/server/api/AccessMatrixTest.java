@@ -178,7 +178,8 @@ final class AccessMatrixTest {
             secured.channel(identity, protocol), row.method(), row.request().get().toByteArray());
     Status status = heard.status();
     if (status.getCode() == Status.Code.UNAVAILABLE && heard.reason().isEmpty()) {
-      return NO_CONNECTION;
+      // An unexpected loss is reported with its cause.
+      return WITHOUT_CONNECTION.contains(identity) ? NO_CONNECTION : status.toString();
     }
     if (String.valueOf(status.getDescription()).contains("does not know the operation ''")) {
       // EtcdPeer.Forward reached its handler. Each operation checks the client's rights itself.
