@@ -224,6 +224,7 @@ final class Inquiry {
             ? new LogPosition(answer.getCallerCommitTerm(), answer.getCallerCommit())
             : LogPosition.NONE,
         counts ? answer.getVoters() : 0,
+        answer.getConfigurationIndex(),
         found(answer, listed, takesPart),
         new LogPosition(found.getLastTerm(), found.getLastIndex()));
   }

@@ -59,11 +59,17 @@ public record Evidence(
    * This node's Raft, sampled after the answers arrived.
    *
    * @param voters the ids of both halves of its latest configuration
+   * @param configuration the index of that configuration, which each new leader writes again
    * @param last of its log or snapshot
    * @param termAt the term of the entry at an index; 0 if the log does not have it
    */
   public record Own(
-      String id, List<String> voters, boolean leads, LogPosition last, LongUnaryOperator termAt) {
+      String id,
+      List<String> voters,
+      long configuration,
+      boolean leads,
+      LogPosition last,
+      LongUnaryOperator termAt) {
     Stream<String> otherVoters() {
       return voters.stream().filter(voter -> !voter.equals(id));
     }
@@ -83,7 +89,7 @@ public record Evidence(
     Evidence next =
         new Evidence(
             hasAsked,
-            isReached || testimony.found() == Found.SELF || testimony.found() == Found.UNCHECKED,
+            isReached || testimony.found() == Found.SELF,
             later(acknowledged, testimony.acknowledged()),
             with(peer, heard.getOrDefault(peer, Heard.NOTHING).then(testimony, elapsedMillis)));
     return next.isUnreachable(own)
@@ -122,7 +128,20 @@ public record Evidence(
 
   /** Whether the log lacks an entry that this member has acknowledged. */
   public boolean isReverted(Own own) {
-    return !reaches(own.last(), acknowledged);
+    return lacked(own).isPresent();
+  }
+
+  /** An entry that this member has acknowledged, and that the log lacks. */
+  public Optional<LogPosition> lacked(Own own) {
+    if (!reaches(own.last(), acknowledged)) {
+      return Optional.of(acknowledged);
+    }
+    // Stale entries can reach an index without a term. The member also had all commits before it.
+    return heard.values().stream()
+        .map(Heard::committed)
+        .filter(entry -> acknowledged.term() == 0 && entry.index() <= acknowledged.index())
+        .filter(entry -> !reaches(own.last(), entry))
+        .reduce(Evidence::later);
   }
 
   /**
@@ -151,9 +170,21 @@ public record Evidence(
 
   /** Of two voters, neither can be elected without the other, which then has to take any leader. */
   public boolean mayCampaign(Own own) {
-    return (isReached || own.voters().size() <= 2)
+    return (isReached || own.voters().size() <= 2 || isPresumedReachable(own))
         && twinWitness().isEmpty()
         && objectionToVote(own, own.last()).isEmpty();
+  }
+
+  /**
+   * A peer that cannot check the address may need this node as its leader. If another finds nobody
+   * there, that peer's link may be at fault, so the others only get time to elect one of their own.
+   */
+  private boolean isPresumedReachable(Own own) {
+    Predicate<Heard> hasJustMissed =
+        it -> it.testimony().found() == Found.NOBODY && it.missedMillis() < UNREACHABLE_MILLIS;
+    return heard.values().stream().anyMatch(it -> it.testimony().found() == Found.UNCHECKED)
+        && heard.values().stream().noneMatch(hasJustMissed)
+        && !isUnreachable(own);
   }
 
   /**
@@ -246,10 +277,14 @@ public record Evidence(
     return Collections.unmodifiableSortedMap(all);
   }
 
-  /** A learner gets only committed entries, except while it is being promoted. */
+  /**
+   * A learner gets only committed entries, except while it is being promoted. Terms cannot tell two
+   * leaders of one term apart, but a configuration that is not older than this node's can.
+   */
   private static boolean contradicts(Own own, Testimony peer) {
     return peer.found() == Found.TWIN
         || lacks(own, peer.committed())
+        || (peer.voters() > 1 && peer.configuration() >= Math.max(1, own.configuration()))
         || (peer.voters() > 1 && peer.last().filter(last -> lacks(own, last)).isPresent());
   }
 

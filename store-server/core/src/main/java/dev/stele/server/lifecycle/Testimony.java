@@ -14,6 +14,7 @@ import java.util.Optional;
  *     unless it takes part and lists this node
  * @param acknowledged the last entry that it knows this node to have committed; likewise
  * @param voters in the peer's latest configuration; 0 during a change, or if it is unknown
+ * @param configuration the index of that configuration; 0 unless the peer knows it to be committed
  * @param found what responded when it called this node's recorded address
  * @param twinLast the end of the other process's log, with {@link Found#TWIN}
  */
@@ -22,6 +23,7 @@ public record Testimony(
     LogPosition committed,
     LogPosition acknowledged,
     int voters,
+    long configuration,
     Found found,
     LogPosition twinLast) {
 
@@ -42,6 +44,7 @@ public record Testimony(
           Optional.empty(),
           LogPosition.NONE,
           LogPosition.NONE,
+          0,
           0,
           Found.NO_ANSWER,
           LogPosition.NONE);

@@ -10,10 +10,13 @@ import dev.stele.server.port.LogPosition;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class EvidenceTest {
   private static final List<String> THREE = List.of("a", "b", "c");
   private static final Own OWN = own(THREE, 5);
+  private static final Own ONLY_LEADER = new Own("a", List.of("a"), 3, true, at(5), index -> 2);
   private static final Evidence ASKED = Evidence.initial(NONE).asked();
 
   private static LogPosition at(long index) {
@@ -21,15 +24,15 @@ final class EvidenceTest {
   }
 
   private static Own own(List<String> voters, long last) {
-    return new Own("a", voters, false, at(last), index -> 2);
+    return new Own("a", voters, 3, false, at(last), index -> 2);
   }
 
   private static Testimony knows(long last, LogPosition committed, LogPosition acknowledged) {
-    return new Testimony(Optional.of(at(last)), committed, acknowledged, 3, Found.SELF, NONE);
+    return new Testimony(Optional.of(at(last)), committed, acknowledged, 3, 0, Found.SELF, NONE);
   }
 
   private static Testimony finds(Found found, long twinLast) {
-    return new Testimony(Optional.of(at(5)), NONE, NONE, 3, found, at(twinLast));
+    return new Testimony(Optional.of(at(5)), NONE, NONE, 3, 0, found, at(twinLast));
   }
 
   @Test
@@ -65,6 +68,64 @@ final class EvidenceTest {
     assertThat(all.objectionToVote(OWN, at(8))).isPresent();
     assertThat(all.objectionToVote(OWN, at(9))).isEmpty();
     assertThat(all.damage(OWN)).isEmpty();
+  }
+
+  @Test
+  void staleEntriesUpToTheAcknowledgedIndexDoNotHideARevert() {
+    LogPosition commit = new LogPosition(3, 4);
+    Testimony lagging =
+        new Testimony(Optional.of(commit), commit, new LogPosition(0, 5), 3, 0, Found.SELF, NONE);
+    Evidence known = ASKED.answered(OWN, "b", lagging, 0);
+    assertThat(known.objectionToVote(OWN, commit)).isPresent();
+    assertThat(Evidence.initial(known.lacked(OWN).orElseThrow()).isReverted(OWN)).isTrue();
+    Own caughtUp = new Own("a", THREE, 4, false, new LogPosition(3, 5), index -> 3);
+    assertThat(known.isReverted(caughtUp)).isFalse();
+
+    Evidence onlyLags = ASKED.answered(OWN, "b", knows(4, commit, new LogPosition(0, 3)), 0);
+    assertThat(onlyLags.objectionToVote(OWN, commit)).isEmpty();
+  }
+
+  @Test
+  void aPeerThatFindsNobodyDelaysACampaignThatAnotherCannotCheck() {
+    Evidence known = ASKED.answered(OWN, "b", finds(Found.UNCHECKED, 0), 0);
+    for (int miss = 0; miss < 3; miss++) {
+      known = known.answered(OWN, "c", finds(Found.NOBODY, 0), 2_000);
+      assertThat(known.mayCampaign(OWN)).isFalse();
+    }
+    known = known.answered(OWN, "c", finds(Found.NOBODY, 0), 2_000);
+    assertThat(known.mayCampaign(OWN)).isTrue();
+    assertThat(known.answered(OWN, "b", Testimony.SILENCE, 0).mayCampaign(OWN)).isFalse();
+  }
+
+  @Test
+  void aTwinPreventsACampaignEvenOfOneOfTwoVoters() {
+    Evidence known = ASKED.called().answered(OWN, "b", finds(Found.TWIN, 0), 0);
+    assertThat(known.mayCampaign(OWN)).isFalse();
+    assertThat(known.mayCampaign(own(List.of("a", "b"), 5))).isFalse();
+  }
+
+  @Test
+  void anOnlyVoterStopsIfItsLearnerFindsATwin() {
+    Testimony twin = new Testimony(Optional.of(at(5)), NONE, NONE, 1, 3, Found.TWIN, at(5));
+    assertThat(ASKED.answered(ONLY_LEADER, "b", twin, 0).damage(ONLY_LEADER)).isPresent();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "2, 3, true",
+    "3, 4, true",
+    "2, 2, false",
+    "2, 0, false",
+    "1, 3, false",
+    "0, 4, false"
+  })
+  void anOnlyVoterStopsIfALearnerHasSeveralVotersAndDoesNotLag(
+      int voters, long configuration, boolean stops) {
+    Testimony learner =
+        new Testimony(Optional.of(at(4)), at(4), NONE, voters, configuration, Found.SELF, NONE);
+    Evidence known = ASKED.answered(ONLY_LEADER, "b", learner, 0);
+    assertThat(known.damage(ONLY_LEADER).isPresent()).isEqualTo(stops);
+    assertThat(known.mayAppend(ONLY_LEADER, "b")).isEqualTo(!stops);
   }
 
   @Test
@@ -111,7 +172,7 @@ final class EvidenceTest {
   @Test
   void anOnlyVoterThatLeadsWithoutACommittedEntryStopsBeforeItSendsItsLog() {
     Own follows = own(List.of("a"), 5);
-    Own leads = new Own("a", List.of("a"), true, at(5), index -> 2);
+    Own leads = ONLY_LEADER;
     for (LogPosition lacked : List.of(at(6), new LogPosition(1, 4))) {
       Evidence known = ASKED.answered(follows, "b", knows(9, lacked, NONE), 0);
       assertThat(known.damage(follows)).isEmpty();

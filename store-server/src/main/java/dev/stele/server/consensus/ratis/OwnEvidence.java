@@ -67,8 +67,7 @@ public final class OwnEvidence {
 
   /** The peer that remembers may be gone after a restart. One thread; blocks on the disk. */
   public void save() {
-    Evidence now = evidence;
-    LogPosition lacked = now.isReverted(own()) ? now.acknowledged() : LogPosition.NONE;
+    LogPosition lacked = evidence.lacked(own()).orElse(LogPosition.NONE);
     if (lacked.equals(saved)) {
       return;
     }

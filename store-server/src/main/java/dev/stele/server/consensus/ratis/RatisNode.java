@@ -253,6 +253,7 @@ public final class RatisNode {
     return new Evidence.Own(
         settings.selfId(),
         voters,
+        members.index(),
         division.getInfo().isLeader(),
         positions().last(),
         positions()::termAt);

@@ -11,8 +11,17 @@ final class Answers {
   /** Whether the process has tried each of its peers. */
   boolean areComplete;
 
-  /** Whether a peer has missed the member's addition, and so could not check its address. */
-  boolean isUnchecked;
+  /** The most that a peer has remembered the member to have committed. */
+  @Nullable Log reminded;
+
+  /** A bit for each member that last answered without knowing of this member's addition. */
+  int unchecked;
+
+  /** By member: how many times in a row it has found nobody at this member's address. */
+  final int[] misses;
+
+  /** By member: the index of its configuration, if that is committed and has several voters. */
+  final int[] sharedSince;
 
   /** By member: the entries that it has called committed, unless it has lost them since. */
   final @Nullable Log[] committed;
@@ -26,5 +35,7 @@ final class Answers {
     committed = new Log[members];
     hasAnswered = new boolean[members];
     logs = new Log[members];
+    misses = new int[members];
+    sharedSince = new int[members];
   }
 }

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +46,7 @@ record CopyEvidence(CopyWorld world) {
     return new Evidence.Own(
         IDS.get(machine.member),
         voters,
+        has(CopyMutant.ONLY_VOTER_COMPARES_ONLY_TERMS) ? Long.MAX_VALUE : machine.configIndex(),
         machine.leads(),
         position(log),
         index -> index > index(log) ? 0 : CopyWorld.term(Log.prefix(log, (int) index)));
@@ -65,9 +67,15 @@ record CopyEvidence(CopyWorld world) {
     for (int member = 0; member < world.size; member++) {
       if (member != asker.member && asker.lists(member)) {
         Machine peer = reaches.test(member) ? world.callee(asker, member) : null;
+        // An empty node has no cluster id, so its answer does not count.
+        peer = peer == null || peer.log == null ? null : peer;
         Testimony testimony = peer == null ? Testimony.SILENCE : testimony(peer, asker, callsBack);
         asker.evidence = asker.evidence.answered(own, IDS.get(member), testimony, PERIOD_MILLIS);
-        world.rules.answered(asker, member, peer);
+        if (testimony.found() == Found.UNCHECKED
+            && has(CopyMutant.UNCHECKED_ADDRESS_COUNTS_AS_REACHED)) {
+          asker.evidence = asker.evidence.called();
+        }
+        world.rules.answered(asker, member, peer, testimony.found() == Found.NOBODY);
       }
     }
     asker.evidence = asker.evidence.asked();
@@ -78,8 +86,20 @@ record CopyEvidence(CopyWorld world) {
   /** What a node does several times a second. */
   void maintain(Machine machine) {
     Evidence.Own own = own(machine);
-    boolean saves = machine.evidence.isReverted(own) && !has(CopyMutant.EVIDENCE_IS_NOT_SAVED);
-    machine.saved = saves ? machine.evidence.acknowledged() : LogPosition.NONE;
+    if (!machine.evidence.heard().keySet().stream().map(IDS::indexOf).allMatch(machine::lists)) {
+      machine.evidence =
+          machine.evidence.among(
+              IDS.stream()
+                  .limit(world.size)
+                  .filter(id -> machine.lists(IDS.indexOf(id)))
+                  .collect(Collectors.toSet()));
+    }
+    machine.saved =
+        machine
+            .evidence
+            .lacked(own)
+            .filter(any -> !has(CopyMutant.EVIDENCE_IS_NOT_SAVED))
+            .orElse(LogPosition.NONE);
     if (!has(CopyMutant.CLONE_KEEPS_RUNNING)) {
       machine.evidence.damage(own).ifPresent(damage -> world.rules.quarantine(machine, damage));
     }
@@ -87,10 +107,10 @@ record CopyEvidence(CopyWorld world) {
 
   private Testimony testimony(Machine peer, Machine asker, boolean callsBack) {
     Optional<LogPosition> last = Optional.of(position(peer.log));
-    int voters = peer.log == null || peer.log.config.isJoint() ? 0 : peer.voters();
+    int voters = peer.log.config.isJoint() ? 0 : peer.voters();
     if (!peer.lists(asker.member)) {
       return new Testimony(
-          last, LogPosition.NONE, LogPosition.NONE, 0, Found.UNCHECKED, LogPosition.NONE);
+          last, LogPosition.NONE, LogPosition.NONE, 0, 0, Found.UNCHECKED, LogPosition.NONE);
     }
     Machine found = callsBack ? world.callee(peer, asker.member) : null;
     Machine clone = world.spare(asker.member);
@@ -100,11 +120,15 @@ record CopyEvidence(CopyWorld world) {
     // A peer knows only the index, unless it has committed that itself.
     long remembered = index(peer.remembered[asker.member]);
     long term = remembered > peer.commit ? 0 : own(peer).termAt().applyAsLong(remembered);
+    if (has(CopyMutant.STALE_ENTRIES_HIDE_A_REVERT) && term == 0 && remembered <= asker.length()) {
+      remembered = -1;
+    }
     return new Testimony(
         last,
         position(peer.committed()),
         new LogPosition(term, remembered),
         voters,
+        peer.commit >= peer.configIndex() ? peer.configIndex() : 0,
         found(peer, asker, found),
         position(found == null ? null : found.log));
   }
@@ -113,11 +137,12 @@ record CopyEvidence(CopyWorld world) {
     if (found == asker) {
       return Found.SELF;
     }
+    // The asker's settings and log agree on its address, but the peer has another one.
+    boolean hasMoved = asker.log.config.at(asker.member).moved();
     boolean missedMove =
-        asker.isSpare
-            && asker.log.config.at(asker.member).moved()
-            && world.addressed(peer, asker.member) != asker
-            && peer.length() < asker.log.configIndex;
+        (asker.isSpare || !hasMoved)
+            && hasMoved != world.listsSpare(peer, asker.member)
+            && peer.length() < asker.configIndex();
     return missedMove ? Found.UNCHECKED : found == null ? Found.NOBODY : Found.TWIN;
   }
 
@@ -146,7 +171,9 @@ record CopyEvidence(CopyWorld world) {
   }
 
   boolean admitsAppend(Machine follower, Machine leader) {
-    if (!leader.evidence.mayAppend(own(leader), IDS.get(follower.member))
+    // An empty node is repaired as a new incarnation, which gets the log before it is listed.
+    if (follower.log != null
+        && !leader.evidence.mayAppend(own(leader), IDS.get(follower.member))
         && !has(CopyMutant.ONLY_VOTER_CALLS_ANYONE)) {
       return false;
     }

@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class CopyRules {
+  /** After so many misses in a row, a peer has had time to be elected itself. */
+  private static final int LASTING_MISSES = 4;
+
   final Set<Limit> used = EnumSet.noneOf(Limit.class);
   @Nullable String violation;
 
@@ -73,8 +76,11 @@ final class CopyRules {
   }
 
   /** A question to {@code member} has ended, with the answer of {@code peer} if there is one. */
-  void answered(Machine asker, int member, @Nullable Machine peer) {
+  void answered(Machine asker, int member, @Nullable Machine peer, boolean findsNobody) {
     Answers answers = asker.answers;
+    answers.misses[member] = findsNobody ? answers.misses[member] + 1 : 0;
+    answers.unchecked &= ~(1 << member);
+    answers.sharedSince[member] = 0;
     answers.hasAnswered[member] = peer != null;
     answers.logs[member] = peer == null ? null : peer.log;
     if (peer == null) {
@@ -86,7 +92,7 @@ final class CopyRules {
     if (peer.lists(asker.member)) {
       told(asker, peer);
     } else {
-      answers.isUnchecked = true;
+      answers.unchecked |= 1 << member;
     }
   }
 
@@ -102,7 +108,12 @@ final class CopyRules {
     if (peer.voters() > 1) {
       Log before = machine.answers.committed[peer.member];
       machine.answers.committed[peer.member] = Log.longer(before, peer.committed());
+      if (!peer.log.config.isJoint() && peer.commit >= peer.configIndex()) {
+        machine.answers.sharedSince[peer.member] = peer.configIndex();
+      }
     }
+    machine.answers.reminded =
+        Log.longer(machine.answers.reminded, peer.remembered[machine.member]);
     machine.reminded = Log.longer(machine.reminded, peer.remembered[machine.member]);
   }
 
@@ -137,7 +148,7 @@ final class CopyRules {
     if (isForked || isLone(leader, conflicts)) {
       return;
     }
-    if (!leader.isAddressed && leader.voters() > 2 && !leader.answers.isUnchecked) {
+    if (!leader.isAddressed && leader.voters() > 2 && !seemsCutOffFromSome(leader.answers)) {
       violate("a clone that no peer calls is elected");
     } else if (conflicts) {
       fork(
@@ -146,6 +157,21 @@ final class CopyRules {
     }
     latestTerm = leader.term;
     latestLog = leader.log;
+  }
+
+  /** A real member gets these answers if one peer lags, and the others' calls to it are lost. */
+  private static boolean seemsCutOffFromSome(Answers answers) {
+    return answers.unchecked != 0
+        && IntStream.of(answers.misses).allMatch(it -> it == 0 || it >= LASTING_MISSES);
+  }
+
+  /** Whether a peer has shown a term that {@code voter} once had committed, and now lacks. */
+  private boolean hasLostTerm(Machine voter) {
+    Log reminded = voter.answers.reminded;
+    return Log.contains(acknowledged, reminded)
+        && Stream.of(voter.answers.committed)
+            .anyMatch(
+                it -> Log.contains(reminded, it) && CopyWorld.term(it) > CopyWorld.term(voter.log));
   }
 
   /** Whether {@code voter} had a reason not to vote for {@code candidate}. */
@@ -166,7 +192,7 @@ final class CopyRules {
                         && CopyWorld.isUpToDate(candidate.log, voter.answers.logs[member]));
     return !voter.answers.areComplete
         || wasToldOfWriteMissingAt(voter, candidate)
-        || (knowsItForgot && !hasSeenAllLogs);
+        || ((knowsItForgot || hasLostTerm(voter)) && !hasSeenAllLogs);
   }
 
   private boolean wasToldOfWriteMissingAt(Machine machine, Machine leader) {
@@ -184,10 +210,15 @@ final class CopyRules {
       return;
     }
     Log answer = leader.answers.logs[follower.member];
+    boolean seemsToLag =
+        answer != null
+            && seemsToContain(leader.log, answer)
+            && leader.answers.sharedSince[follower.member] < leader.configIndex();
     // A crash can also lose the entry that begins a promotion, which is sent before it is synced.
     if (follower.log == null
         || wasCopied(follower)
-        || (answer != null && (answer != follower.log || seemsToContain(leader.log, answer)))
+        || (answer != null && answer != follower.log)
+        || seemsToLag
         || (follower.log.config.isJoint() && seemsToContain(leader.log, follower.committed()))) {
       fork("a copy of an only voter calls a member", true);
     }

@@ -82,12 +82,15 @@ final class CopyWorld {
     return machines.get(size + member);
   }
 
+  /** Whether the settings or the log of {@code caller} have the spare's own address. */
+  boolean listsSpare(Machine caller, int member) {
+    return (caller.listsClones >> member & 1) != 0
+        || (caller.log != null && caller.log.config.at(member).moved());
+  }
+
   /** The machine at the address that {@code caller} has for {@code member}. */
   @Nullable Machine addressed(Machine caller, int member) {
-    boolean hasMoved =
-        (caller.listsClones >> member & 1) != 0
-            || (caller.log != null && caller.log.config.at(member).moved());
-    return hasMoved ? spare(member) : addresses[member];
+    return listsSpare(caller, member) ? spare(member) : addresses[member];
   }
 
   /** The same, if it takes part in Raft. */

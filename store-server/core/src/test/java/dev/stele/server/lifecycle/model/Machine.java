@@ -150,6 +150,17 @@ final class Machine {
     return Log.prefix(log, commit);
   }
 
+  /** The index of its latest configuration, which Ratis repeats as a term's first entry. */
+  int configIndex() {
+    Log first = log;
+    while (first != null
+        && first.length > log.configIndex
+        && CopyWorld.term(first.previous) == CopyWorld.term(log)) {
+      first = first.previous;
+    }
+    return CopyRaft.length(first);
+  }
+
   /** Whether its latest configuration has {@code other}, as a voter or a learner. */
   boolean lists(int other) {
     return log != null && log.config.at(other).isListed();
