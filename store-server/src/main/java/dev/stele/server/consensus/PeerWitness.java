@@ -41,8 +41,8 @@ final class PeerWitness implements Witness {
   }
 
   @Override
-  public Process own() {
-    return new Process(process, raft.positions().last());
+  public Participant own() {
+    return new Participant(process, raft.positions().last());
   }
 
   @Override
@@ -69,7 +69,7 @@ final class PeerWitness implements Witness {
   }
 
   @Override
-  public CompletableFuture<Optional<Process>> callBack(
+  public CompletableFuture<Optional<Participant>> callBack(
       String raftId, long asker, String suspectAt) {
     String node = RaftIds.node(raftId);
     long deadlineNanos = parts.ticker().nanos() + CALL_BACK_TIMEOUT.toNanos();
@@ -78,11 +78,11 @@ final class PeerWitness implements Witness {
         .inquire(node, BelongingRequest.newBuilder(), deadlineNanos)
         .handle(
             (answer, failure) -> {
-              Optional<Process> found =
+              Optional<Participant> found =
                   Optional.ofNullable(answer)
                       .filter(it -> MoveRecorder.instance(it).raftId().equals(raftId))
                       .filter(it -> it.getProcess() == asker || MoveRecorder.takesPart(raft, it))
-                      .map(it -> new Process(it.getProcess(), last(it)));
+                      .map(it -> new Participant(it.getProcess(), last(it)));
               if (!suspectAt.isEmpty() && found.filter(it -> it.id() == asker).isEmpty()) {
                 copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
               }
@@ -94,7 +94,7 @@ final class PeerWitness implements Witness {
     return new LogPosition(answer.getLastTerm(), answer.getLastIndex());
   }
 
-  private String describe(String node, String place, Optional<Process> found) {
+  private String describe(String node, String place, Optional<Participant> found) {
     String printable = place.replaceAll("[^ -~]", "?");
     return "%s runs as %s, but %s responds at that node's address %s"
         .formatted(

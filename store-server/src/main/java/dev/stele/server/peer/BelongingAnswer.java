@@ -132,7 +132,7 @@ final class BelongingAnswer {
     try {
       LogPosition committed = witness.committed();
       LogPosition acknowledged = witness.committedBy(raftId);
-      Witness.Process own = witness.own();
+      Witness.Participant own = witness.own();
       response
           .setProcess(own.id())
           .setLastIndex(own.last().index())
@@ -147,7 +147,7 @@ final class BelongingAnswer {
     }
   }
 
-  private static Sighting encode(Witness.Process found) {
+  private static Sighting encode(Witness.Participant found) {
     return Sighting.newBuilder()
         .setResponded(true)
         .setProcess(found.id())

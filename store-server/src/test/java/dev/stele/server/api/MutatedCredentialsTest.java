@@ -30,6 +30,7 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -41,6 +42,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
@@ -276,9 +278,11 @@ final class MutatedCredentialsTest {
     client.wrap(ByteBuffer.allocate(0), hello);
     int bytes = 16_000;
     String record =
-        "160303%04x0b%06x%06x%06x".formatted(bytes + 10, bytes + 6, bytes + 3, bytes)
+        String.format(
+                Locale.ROOT, "160303%04x0b%06x%06x%06x", bytes + 10, bytes + 6, bytes + 3, bytes)
             + "3080".repeat(bytes / 2);
-    try (Socket socket = new Socket("127.0.0.1", config.api().listen().port())) {
+    try (Socket socket =
+        new Socket(InetAddress.getLoopbackAddress(), config.api().listen().port())) {
       socket.setSoTimeout(30_000);
       socket.getOutputStream().write(hello.array(), 0, hello.position());
       assertThat(socket.getInputStream().read()).as("a handshake record").isEqualTo(0x16);

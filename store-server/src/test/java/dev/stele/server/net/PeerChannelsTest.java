@@ -24,7 +24,7 @@ final class PeerChannelsTest {
 
   @Test
   void idlePlaintextConnectionIsClosedOnlyUnderAllow() throws IOException, InterruptedException {
-    InetSocketAddress any = new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0);
+    InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     Server peer = NettyServerBuilder.forAddress(any).build().start();
     NodeAddress node = new NodeAddress("n1", "127.0.0.1:" + peer.getPort(), "");
     try (PeerChannels channels = new PeerChannels("peer-channels-test")) {

@@ -298,7 +298,7 @@ public record Evidence(
 
   /** Raft's order of logs, or that of the indexes if a term is unknown. */
   private static boolean reaches(LogPosition last, LogPosition entry) {
-    return last.term() == 0 || entry.term() == 0 || last.term() == entry.term()
+    return (last.term() == 0 || entry.term() == 0 || last.term() == entry.term())
         ? last.index() >= entry.index()
         : last.term() > entry.term();
   }

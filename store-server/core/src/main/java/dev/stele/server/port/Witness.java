@@ -12,9 +12,9 @@ public interface Witness {
    * @param id random; 0 up to release 1.1.0
    * @param last the end of its log
    */
-  record Process(long id, LogPosition last) {}
+  record Participant(long id, LogPosition last) {}
 
-  Process own();
+  Participant own();
 
   /** A member of another Raft group has asked. It finds no witness here, and never campaigns. */
   void refusedOtherGroup(String peer);
@@ -35,5 +35,5 @@ public interface Witness {
    * @param suspectAt where that process runs if it suspects that it is a copy; otherwise empty
    * @return the process that responds there as {@code raftId}
    */
-  CompletableFuture<Optional<Process>> callBack(String raftId, long asker, String suspectAt);
+  CompletableFuture<Optional<Participant>> callBack(String raftId, long asker, String suspectAt);
 }

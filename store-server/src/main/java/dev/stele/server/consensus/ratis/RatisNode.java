@@ -52,6 +52,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.ratis.conf.Parameters;
@@ -105,7 +106,7 @@ public final class RatisNode {
 
   private final ElectionTimeouts timeouts;
   private final ClientId client = ClientId.randomId();
-  private final AtomicLong callIds = new AtomicLong();
+  private final LongSupplier callIds = new AtomicLong()::incrementAndGet;
 
   private volatile boolean started;
   private volatile boolean closing;
@@ -174,11 +175,10 @@ public final class RatisNode {
                 addresses::of));
     this.division = server.getDivision(groupId);
     this.timeouts = ElectionTimeouts.installAt(division, ticker);
-    this.entries = new RatisEntryLog(division, appended, client, callIds::incrementAndGet);
+    this.entries = new RatisEntryLog(division, appended, client, callIds);
     this.status = new RaftStatus(division, age, health, ticker);
     this.leaders = new LeaderLog(settings.selfId(), status);
-    this.cluster =
-        new ClusterConfiguration(server, division, client, callIds::incrementAndGet, addresses);
+    this.cluster = new ClusterConfiguration(server, division, client, callIds, addresses);
     this.purger = new LogPurger(division, settings.laggardLogBytes(), settings.heapBytes(), holds);
     this.resignation = resignation(ticker);
     this.feed = feed(after);
@@ -377,12 +377,7 @@ public final class RatisNode {
   private Resignation resignation(Ticker ticker) {
     LeadershipTransfer transfer =
         new LeadershipTransfer(
-            server,
-            division,
-            client,
-            callIds::incrementAndGet,
-            ticker,
-            settings.electionTimeoutMax());
+            server, division, client, callIds, ticker, settings.electionTimeoutMax());
     return new Resignation(settings, cluster, transfer, health, () -> started && !closing);
   }
 

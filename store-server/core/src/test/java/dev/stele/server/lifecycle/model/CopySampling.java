@@ -90,8 +90,12 @@ public final class CopySampling {
         accidents.take(step);
       }
     }
-    int running =
-        random.nextBoolean() ? CHOICES - 1 : random.nextInt(CHOICES) | random.nextInt(CHOICES);
+    int running = CHOICES - 1;
+    if (!random.nextBoolean()) {
+      // Each bit is set in three of four draws.
+      running = random.nextInt(CHOICES);
+      running |= random.nextInt(CHOICES);
+    }
     steps.add(new CopyStep(CopyStep.Kind.RECOVER, random.nextInt(2 * size), 0, running));
     accidents.take(steps.get(steps.size() - 1));
     return steps;

@@ -76,7 +76,7 @@ final class MemberFacts {
 
   /** Whether a member's peer URL has https. Without a record, it has this node's scheme. */
   boolean hasHttps(@Nullable Member member) {
-    return member == null || member.getPeerURLsCount() == 0
+    return (member == null || member.getPeerURLsCount() == 0)
         ? context.tls().mode() == NodeTls.Mode.REQUIRE
         : isHttps(member.getPeerURLs(0));
   }
