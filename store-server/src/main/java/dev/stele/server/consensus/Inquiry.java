@@ -59,6 +59,7 @@ final class Inquiry {
   private long lastNanos;
   private boolean wasReached;
   private boolean isGivingWay;
+  private boolean hasExplained;
 
   Inquiry(MembershipParts parts, PeerWitness witness) {
     this.parts = parts;
@@ -143,6 +144,7 @@ final class Inquiry {
       String suspectAt = isSuspect ? place() : "";
       peers.stream().filter(inFlight::add).forEach(peer -> ask(peer, suspectAt));
       giveWay(known, own);
+      explain(!isEager && !known.isReached() && own.voters().size() > 2);
     }
   }
 
@@ -171,6 +173,19 @@ final class Inquiry {
     if (isGivingWay) {
       raft.resignation().giveWay();
     }
+  }
+
+  private void explain(boolean isUnreached) {
+    if (isUnreached && !follows() && !hasExplained) {
+      LOG.atWarn()
+          .addKeyValue("node", self)
+          .log(
+              "not campaigning, because no peer has reached this process at {}. Start the other"
+                  + " nodes, and check that their API ports and this one are reachable",
+              parts.settings().self().api());
+      hasExplained = true;
+    }
+    hasExplained &= !follows();
   }
 
   private void ask(String peer, String suspectAt) {

@@ -96,12 +96,13 @@ final class PeerWitness implements Witness {
 
   private String describe(String node, String place, Optional<Participant> found) {
     String printable = place.replaceAll("[^ -~]", "?");
-    return "%s runs as %s, but %s responds at that node's address %s"
+    return "%s runs as %s, but %s responds at that node's address %s%s"
         .formatted(
             printable.substring(0, Math.min(printable.length(), MAX_PLACE_CHARS)),
             node,
             found.isPresent() ? "another process" : "nothing",
-            raft.cluster().address(node).map(NodeAddress::api).orElse(""));
+            raft.cluster().address(node).map(NodeAddress::api).orElse(""),
+            found.isPresent() ? "" : ". It is a clone, or that address is blocked");
   }
 
   /** Describes a copy that has asked lately. */

@@ -75,7 +75,7 @@ enum Problem {
   COPIED_NODE(
       CRITICAL,
       "A cloned or reverted node is reported by %s",
-      "Stop the clone that the evidence names. For a reverted node, start all voters, and wait until it has caught up.",
+      "If the evidence names the member's own machine, make its address reachable; otherwise stop that clone. For a reverted node, start all voters, and wait until it has caught up.",
       "change-the-cluster.md#cloned-and-reverted-nodes"),
   REJOINING(
       WARNING,

@@ -162,6 +162,17 @@ final class CopiedNodeTest {
     write(1, "app/later");
   }
 
+  @Test
+  void theDoctorDoesNotTakeAMemberWithABlockedAddressForACertainClone() throws Exception {
+    start(3);
+    IntStream.range(0, 3).forEach(cluster::kill);
+    String api = MovedConfigs.elsewhere(0).api();
+    cluster.restart(0, old -> unchanged(0).set("api.listen", api).build());
+    cluster.restart(1);
+
+    awaitDoctor(1, "runs as n0", "or that address is blocked", "make its address reachable");
+  }
+
   private void start(int nodes) throws InterruptedException {
     cluster = LocalCluster.start(nodes);
     configs = IntStream.range(0, nodes).mapToObj(node -> cluster.node(node).config()).toList();
