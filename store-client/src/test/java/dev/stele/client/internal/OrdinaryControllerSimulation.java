@@ -219,8 +219,7 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
       case 11 -> {
         apply(name, 3, "v1");
         cluster.time.scheduleUnnoticed(
-            TimeUnit.MILLISECONDS.toNanos(random.nextInt(200)),
-            () -> store.write("app/" + name, (String) null));
+            TimeUnit.MILLISECONDS.toNanos(random.nextInt(200)), () -> deleteUnlessCalm(name));
       }
       case 12 -> store.write(child, (String) null);
       case 13 -> body(child).ifPresent(old -> store.write(child, "edited"));
@@ -233,6 +232,13 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
         store.compact();
       }
       default -> startProcesses();
+    }
+  }
+
+  /** The checks after the faults rely on the owners that they write. */
+  private void deleteUnlessCalm(String name) {
+    if (!calm) {
+      store.write("app/" + name, (String) null);
     }
   }
 
