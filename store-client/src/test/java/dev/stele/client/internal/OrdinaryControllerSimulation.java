@@ -3,6 +3,7 @@ package dev.stele.client.internal;
 
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
+import dev.stele.client.controller.Controller.ControllerStatus;
 import dev.stele.client.controller.Effect;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
@@ -276,8 +277,7 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
       advanceSeconds(1);
     }
     if (!differences().isEmpty()) {
-      List<?> statuses = processes.stream().map(it -> it.controller.status()).toList();
-      violations.add("no convergence " + when + ": " + differences() + ", " + statuses);
+      violations.add("no convergence " + when + ": " + differences() + ", " + statuses());
     }
   }
 
@@ -310,9 +310,31 @@ final class OrdinaryControllerSimulation implements AutoCloseable {
     return differences;
   }
 
+  /**
+   * A process that could not take its shards during the faults stays away for a minute. Its return
+   * moves a shard, and the new term starts each key's backoff and failure count again.
+   */
+  private void awaitWithdrawnProcesses() {
+    if (habits.shards() > 0 && !allReady()) {
+      advanceSeconds(65);
+      if (!allReady()) {
+        violations.add("a process has not returned after the faults: " + statuses());
+      }
+    }
+  }
+
+  private boolean allReady() {
+    return statuses().stream().allMatch(ControllerStatus::ready);
+  }
+
+  private List<ControllerStatus> statuses() {
+    return processes.stream().map(it -> it.controller.status()).toList();
+  }
+
   /** A change costs a bounded number of reconciliations, and the status names each loop. */
   private void checkBounds() {
     advanceSeconds(10);
+    awaitWithdrawnProcesses();
     passes.clear();
     maxPasses = habits.loops() ? 35 : 18;
     apply("web", 3, "v2");
