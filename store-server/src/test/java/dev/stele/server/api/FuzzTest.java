@@ -202,7 +202,9 @@ final class FuzzTest {
   private static String send(
       TestNode node, Protocol protocol, MethodDescriptor<?, ?> method, byte[] bytes) {
     openGate(node, method);
-    Metadata peer = RawCall.peerHeaders("n2", TestNode.SECRET);
+    // The JSON listener knows no peers, so the twins are compared for an ordinary caller.
+    Metadata peer =
+        TWINS.containsValue(node) ? new Metadata() : RawCall.peerHeaders("n2", TestNode.SECRET);
     CallOptions maxWait = CallOptions.DEFAULT.withDeadlineAfter(10, TimeUnit.SECONDS);
     RawCall.End end = RawCall.call(node.channel(protocol), method, maxWait, peer, bytes);
     if (end.status().isOk() || standardAnswer(method, end)) {

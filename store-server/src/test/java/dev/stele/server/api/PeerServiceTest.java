@@ -32,6 +32,7 @@ import dev.stele.server.port.Membership.Repairs;
 import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.Witness;
 import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
 import dev.stele.server.watch.WatcherName;
@@ -118,16 +119,22 @@ final class PeerServiceTest {
 
   @Test
   void aNodeWhoseLogIsClosedRefusesToDescribeItself() {
+    Witness closed =
+        Reflection.newProxy(
+            Witness.class,
+            (self, method, none) -> {
+              throw new IllegalStateException("the log is CLOSED");
+            });
     node.membership.moves =
         Optional.of(
             Reflection.newProxy(
                 Moves.class,
-                (self, method, none) -> {
-                  if (method.getName().equals("lastIndex")) {
-                    throw new IllegalStateException("the log is CLOSED");
-                  }
-                  return new NodeAddress("n1", "127.0.0.1:1", "127.0.0.1:2");
-                }));
+                (self, method, none) ->
+                    switch (method.getName()) {
+                      case "witness" -> closed;
+                      case "clusterId" -> TestNode.CLUSTER.clusterId();
+                      default -> new NodeAddress("n1", "127.0.0.1:1", "127.0.0.1:2");
+                    }));
     BelongingRequest request = BelongingRequest.newBuilder().setGroupId(TestNode.GROUP).build();
     assertThat(Refused.by(() -> peer.belonging(request)).reason()).isEqualTo(Reason.NO_QUORUM);
   }
