@@ -10,6 +10,7 @@ import static dev.stele.server.transport.call.Trait.BATCHED;
 import static dev.stele.server.transport.call.Trait.BULK;
 import static dev.stele.server.transport.call.Trait.BY_RELAY;
 import static dev.stele.server.transport.call.Trait.NOT_AT_RELAY;
+import static dev.stele.server.transport.call.Trait.NOT_WHEN_FULL;
 import static dev.stele.server.transport.call.Trait.PLAINTEXT;
 import static dev.stele.server.transport.call.Trait.PROTECTED;
 import static dev.stele.server.transport.call.Trait.TIMED;
@@ -230,8 +231,8 @@ final class GrpcServices implements AutoCloseable {
   private List<Rpc> cluster(ClusterService cluster) {
     return service(ClusterGrpc.getServiceDescriptor(), PROTECTED)
         .add(ClusterGrpc.getStatusMethod(), CLUSTER_READER, READ, cluster::status, WHEN_CORRUPT)
-        // Clients would conclude from its response that a corrupt node is serving.
-        .add(ClusterGrpc.getHelloMethod(), KNOWN, READ, cluster::hello)
+        // Clients would conclude from its response that a corrupt or full node is serving.
+        .add(ClusterGrpc.getHelloMethod(), KNOWN, READ, cluster::hello, NOT_WHEN_FULL)
         .add(
             ClusterGrpc.getWhoAmIMethod(),
             BY_REQUEST,

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.GetRequest;
+import dev.stele.proto.v1.HelloRequest;
 import dev.stele.server.testing.LocalCluster;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
@@ -90,6 +92,14 @@ final class FullNodeTest {
             () -> FactsGrpc.newBlockingStub(connect()).get(GetRequest.getDefaultInstance()))
         .hasMessageContaining("no capacity for more connections");
     assertThat(metric("stele_memory_rejections_total")).isZero();
+  }
+
+  /** After an answer, a client would open a pipeline, whose refusal leaves its writes in doubt. */
+  @Test
+  void helloIsRefused() {
+    assertThatThrownBy(
+            () -> ClusterGrpc.newBlockingStub(connect()).hello(HelloRequest.getDefaultInstance()))
+        .hasMessageContaining("no capacity for more connections");
   }
 
   @Test

@@ -58,9 +58,6 @@ public record CallFailure(
   private static final String REPLACED =
       "a retry with the same session and sequence number has replaced this call";
 
-  /** Every release refuses a call with this text before it reads any of its requests. */
-  private static final String NODE_FULL = "this node has no capacity for more connections";
-
   public CallFailure(
       SteleException exception,
       boolean retriable,
@@ -157,7 +154,7 @@ public record CallFailure(
       boolean never =
           switch (status.getCode()) {
             case UNIMPLEMENTED, UNAUTHENTICATED, PERMISSION_DENIED -> !served;
-            default -> !served && description(status).startsWith(NODE_FULL);
+            default -> false;
           };
       return write && sent && !never && !CertificateProblem.isLasting(status.getCause())
           ? unknownOutcome(status, endpoint)

@@ -112,7 +112,8 @@ public final class CallChecks {
 
   /** A full node still answers probes, the login of an admin, and questions about its state. */
   private static boolean isServedOnProbation(Rpc rpc) {
-    return rpc.role() == Role.ANYBODY || (rpc.has(Trait.PROTECTED) && !rpc.sendsManyResponses());
+    return rpc.role() == Role.ANYBODY
+        || (rpc.has(Trait.PROTECTED) && !rpc.has(Trait.NOT_WHEN_FULL) && !rpc.sendsManyResponses());
   }
 
   private static Priority priority(InboundCall call) {

@@ -22,6 +22,8 @@ public enum Trait implements Rpc.Option {
   WHEN_DENIED,
   /** It is served while the store is corrupt, or restored and still without its epoch. */
   WHEN_CORRUPT,
+  /** A full node refuses it on a connection beyond the limit, although it is protected. */
+  NOT_WHEN_FULL,
   /** A relay may call it for itself. */
   BY_RELAY,
   /** A relay may forward it for its clients, unless it is a stream. */
