@@ -58,6 +58,7 @@ public final class Connection {
   private volatile boolean ofNode;
 
   private volatile boolean evicted;
+  private volatile boolean hasBegunHandshake;
 
   /** What it is charged within the limit. */
   private volatile int memoryBytes;
@@ -96,12 +97,12 @@ public final class Connection {
   }
 
   /** Asks for a place, and for {@code bytes} of memory. */
-  ConnectionTable.Admission admit(int bytes, boolean mayIdentify) {
+  ConnectionTable.Admission admit(int bytes, boolean servesPeers, boolean triesClients) {
     memoryBytes = bytes;
-    return all.table.admit(entry, mayIdentify);
+    return all.table.admit(entry, servesPeers, triesClients);
   }
 
-  /** A request or a handshake has begun, so the connection is not idle. Runs on the event loop. */
+  /** A request has begun, so the connection is not idle. Runs on the event loop. */
   public void workBegan() {
     entry.workBegan();
   }
@@ -405,9 +406,34 @@ public final class Connection {
     return accepted.attr(OF_CHANNEL).get();
   }
 
-  /** Closes the connection after its calls, if it is still on probation. */
-  void endProbation() {
+  /** Stops the time of its probation, because the handshake may wait behind many others. */
+  void handshakeBegan() {
+    hasBegunHandshake = true;
+    workBegan();
+  }
+
+  void handshakeEnded() {
+    workEnded();
+    limitProbation();
+  }
+
+  /** Starts the time of its probation, if it is on probation. */
+  void limitProbation() {
     if (entry.place() == Place.PROBATION) {
+      boolean followsHandshake = hasBegunHandshake;
+      all.after(
+          ConnectionLimiter.PROBATION,
+          () -> {
+            if (followsHandshake || !hasBegunHandshake) {
+              endProbation();
+            }
+          });
+    }
+  }
+
+  /** Closes the connection after its calls, if it is on probation and finds no place. */
+  private void endProbation() {
+    if (entry.place() == Place.PROBATION && !keep()) {
       report(Cause.FULL);
       close();
     }
@@ -426,8 +452,7 @@ public final class Connection {
     @Override
     public void evict(Eviction why) {
       Connection.this.evict(
-          why == Eviction.PROBATION ? Cause.FULL : Cause.EVICTED,
-          why == Eviction.IDLE || why == Eviction.UNUSED);
+          why == Eviction.PROBATION ? Cause.FULL : Cause.EVICTED, why == Eviction.IDLE);
     }
   }
 }

@@ -9,7 +9,6 @@ import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.transport.ConnectionTable.Admission;
-import dev.stele.server.transport.ConnectionTable.Place;
 import dev.stele.tls.ServerTls;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -54,7 +53,7 @@ public final class ConnectionLimiter {
   /** Handshakes beyond their limit, for other nodes only. */
   public static final int PEER_RESERVE = 64;
 
-  /** A connection beyond the limit must get a place within this time. */
+  /** A connection beyond the limit must get a place within this time after its handshake. */
   public static final Duration PROBATION = Duration.ofSeconds(2);
 
   /** The grace period for a connection's calls before it is aborted. */
@@ -165,14 +164,15 @@ public final class ConnectionLimiter {
         Admission admission =
             connection.admit(
                 CONNECTION_BYTES + (certificates.isPresent() ? TLS_BYTES : 0),
-                servesPeers || hasAdmins.getAsBoolean());
+                servesPeers,
+                triesClients());
         if (admission == Admission.REFUSED) {
           refuse(channel, connection, Cause.FULL);
         } else if (tls.accept(channel, connection, certificates.orElse(null), servesPeers)) {
           connection.stats().protocol(protocol);
           accept(channel, connection);
+          connection.limitProbation();
           context.fireChannelRead(channel);
-          limitProbation(connection);
         } else {
           refuse(channel, connection, Cause.HANDSHAKES);
         }
@@ -181,6 +181,14 @@ public final class ConnectionLimiter {
         }
       }
     };
+  }
+
+  /**
+   * Whether a full node lets new clients show an identity. Not while handshakes are backed up:
+   * evicted clients would return faster than they are served, whereas refused ones back off.
+   */
+  private boolean triesClients() {
+    return hasAdmins.getAsBoolean() && !tls.isBackedUp();
   }
 
   private void pause(Channel listener) {
@@ -208,13 +216,7 @@ public final class ConnectionLimiter {
     channel.pipeline().addLast(new Traffic(connection));
   }
 
-  private void limitProbation(Connection connection) {
-    if (connection.entry.place() == Place.PROBATION) {
-      after(PROBATION, connection::endProbation);
-    }
-  }
-
-  private void after(Duration delay, Runnable task) {
+  void after(Duration delay, Runnable task) {
     try {
       ScheduledFuture<?> unused = timer.schedule(task, delay.toMillis(), TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {

@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Optional;
@@ -22,14 +21,16 @@ import org.jspecify.annotations.Nullable;
  * or else to the unidentified. Their share is whatever the others leave free: they may fill the
  * table, and then give way.
  *
- * <p>In a full table, a new connection replaces the unidentified one that has been idle longest. If
- * there is none, it is on probation beyond the limit, where it can show who it is. Thread-safe.
+ * <p>In a full table, a new connection is on probation beyond the limit, and replaces an
+ * unidentified one once it has shown an identity. It must not do so sooner, because many clients
+ * reconnect as soon as they are evicted, and would evict each other without end. The exception is a
+ * crowd that overflows the probation, where an admin would have no time to log in. Thread-safe.
  */
 final class ConnectionTable {
   /** Connections beyond the limit, of all kinds. {@code OpenFiles} has descriptors for them. */
   static final int BEYOND_MAX = 96;
 
-  /** With more connections on probation, the oldest is closed. */
+  /** A further connection replaces an idle one, or else the oldest on probation. */
   static final int PROBATION_MAX = 32;
 
   static final int ADMIN_RESERVE = 16;
@@ -56,9 +57,7 @@ final class ConnectionTable {
 
   enum Eviction {
     IDLE,
-    /** It has made no call, and one that makes a call needs its place. */
-    UNUSED,
-    /** An identified caller needs its place, and no connection is idle. */
+    /** An identified caller needs its place, and every unidentified connection is busy. */
     UNIDENTIFIED,
     /** Newer connections need its place on probation. */
     PROBATION
@@ -96,9 +95,6 @@ final class ConnectionTable {
   /** Those of them that the last search found idle, the longest idle first. */
   private final Set<Entry> idle = new LinkedHashSet<>();
 
-  /** Those of them that have made no call, and some that have since, the oldest first. */
-  private final Set<Entry> unused = new LinkedHashSet<>();
-
   private long searchedNanos;
 
   /** One connection. Calls read it without the lock, and only its event loop reports its work. */
@@ -109,7 +105,6 @@ final class ConnectionTable {
     private volatile Place place = Place.NONE;
     private volatile @Nullable String caller;
     private volatile long idleSinceNanos = ticker.nanos();
-    private volatile boolean hasCalled;
     private Standing standing = Standing.UNIDENTIFIED;
     private int work;
 
@@ -162,20 +157,22 @@ final class ConnectionTable {
   /**
    * Finds a place for a connection that has just been accepted.
    *
-   * @param mayIdentify whether it could show an identity on probation
+   * @param servesPeers whether it could be from a peer
+   * @param triesClients whether a client gets the chance to show an identity
    */
-  synchronized Admission admit(Entry entry, boolean mayIdentify) {
+  synchronized Admission admit(Entry entry, boolean servesPeers, boolean triesClients) {
     if (takeFreePlace(entry)) {
       return Admission.FREE;
     }
-    boolean isExhausted = open() - count(Place.WITHIN_LIMIT) + VICTIMS_MAX >= BEYOND_MAX;
-    if (!isExhausted && replaceUnidentified(entry)) {
-      return Admission.CONTESTED;
-    }
-    if (!mayIdentify) {
+    if (!servesPeers && !triesClients) {
       return Admission.REFUSED;
     }
-    if (isExhausted || count(Place.PROBATION) >= PROBATION_MAX) {
+    boolean isExhausted = open() - count(Place.WITHIN_LIMIT) + VICTIMS_MAX >= BEYOND_MAX;
+    boolean isCrowded = count(Place.PROBATION) >= PROBATION_MAX;
+    if (triesClients && isCrowded && !isExhausted && replaceUnidentified(entry)) {
+      return Admission.CONTESTED;
+    }
+    if (isExhausted || isCrowded) {
       in(Place.PROBATION).stream().findFirst().ifPresent(it -> evict(it, Eviction.PROBATION));
     }
     if (open() - count(Place.WITHIN_LIMIT) >= BEYOND_MAX) {
@@ -185,11 +182,8 @@ final class ConnectionTable {
     return Admission.CONTESTED;
   }
 
-  /** Tries to end the probation of a connection that makes a call. Returns whether it may stay. */
+  /** Tries to end the probation of a connection. Returns whether it may stay. */
   boolean keep(Entry entry) {
-    if (!entry.hasCalled) {
-      entry.hasCalled = true;
-    }
     Place place = entry.place;
     return (place != Place.PROBATION && place != Place.LEAVING) || findPlace(entry);
   }
@@ -197,6 +191,7 @@ final class ConnectionTable {
   private synchronized boolean findPlace(Entry entry) {
     if (entry.place == Place.PROBATION
         && !takeFreePlace(entry)
+        && entry.isIdentified()
         && !replaceUnidentified(entry)
         && entry.standing == Standing.ADMIN) {
       takeAdminReserve(entry);
@@ -227,10 +222,8 @@ final class ConnectionTable {
   private boolean evictFor(Entry entry) {
     Entry victim = pollIdle();
     Eviction why = Eviction.IDLE;
-    if (victim == null && entry.hasCalled) {
-      // Clients that reconnect whenever they are evicted never become idle.
-      victim = oldestUnused();
-      why = Eviction.UNUSED;
+    if (victim == null && entry.isIdentified()) {
+      victim = unidentified.stream().filter(it -> !it.isBusy()).findFirst().orElse(null);
     }
     if (victim == null && entry.isIdentified()) {
       victim = unidentified.stream().findFirst().orElse(null);
@@ -240,18 +233,6 @@ final class ConnectionTable {
       evict(victim, why);
     }
     return victim != null;
-  }
-
-  private @Nullable Entry oldestUnused() {
-    for (Iterator<Entry> entries = unused.iterator(); entries.hasNext(); ) {
-      Entry each = entries.next();
-      if (each.hasCalled) {
-        entries.remove();
-      } else if (!each.isBusy()) {
-        return each;
-      }
-    }
-    return null;
   }
 
   /** Admins can leak connections too, so the idle ones give way here as well. */
@@ -364,11 +345,9 @@ final class ConnectionTable {
   private void index(Entry entry) {
     if (entry.place == Place.WITHIN_LIMIT && !entry.isIdentified()) {
       unidentified.add(entry);
-      unused.add(entry);
     } else {
       unidentified.remove(entry);
       idle.remove(entry);
-      unused.remove(entry);
     }
   }
 

@@ -47,6 +47,11 @@ final class HandshakeQueue implements Executor {
     return new Handshake();
   }
 
+  /** The handshakes that have not begun. */
+  synchronized int waiting() {
+    return waiting.size();
+  }
+
   private synchronized void add(Deque<Runnable> queue, Runnable task) {
     threads.execute(turn);
     queue.add(task);

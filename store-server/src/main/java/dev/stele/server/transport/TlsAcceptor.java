@@ -59,6 +59,9 @@ public final class TlsAcceptor implements AutoCloseable {
   /** The handshakes of clients leave half of the CPUs to consensus and to calls. */
   static final int THREADS = Runtime.getRuntime().availableProcessors() < 4 ? 1 : 2;
 
+  /** With this many handshakes waiting, the threads are saturated. */
+  static final int BACKLOG = 32;
+
   private static final int PEER_THREADS = 2;
 
   /** How much of a connection's first read is searched for the peers' protocol. */
@@ -112,6 +115,10 @@ public final class TlsAcceptor implements AutoCloseable {
     return tls.context()
         .filter(own -> own.isRelay(new CertificateName(caller.name()), peer))
         .isPresent();
+  }
+
+  boolean isBackedUp() {
+    return queue.waiting() >= BACKLOG;
   }
 
   boolean isRequiredWith(String peer) {
@@ -278,7 +285,7 @@ public final class TlsAcceptor implements AutoCloseable {
     private void onTask() {
       if (!hasHello) {
         hasHello = true;
-        connection.workBegan();
+        connection.handshakeBegan();
         synchronized (silent) {
           silent.remove(this);
         }
@@ -363,7 +370,7 @@ public final class TlsAcceptor implements AutoCloseable {
         }
       }
       if (hasHello) {
-        connection.workEnded();
+        connection.handshakeEnded();
       }
       // Tasks can follow, such as those of a key update.
       hasHello = true;

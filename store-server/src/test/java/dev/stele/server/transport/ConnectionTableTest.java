@@ -36,6 +36,7 @@ final class ConnectionTableTest {
   private int capacity;
   private int freeMemory;
   private long now;
+  private boolean hasAdmins = true;
 
   /** The client whose request the table is deciding. */
   private Client asking;
@@ -46,7 +47,6 @@ final class ConnectionTableTest {
     Standing standing = Standing.UNIDENTIFIED;
     @Nullable String caller;
     boolean hasMemory;
-    boolean hasCalled;
     int calls;
     long idleSince = now;
 
@@ -56,10 +56,6 @@ final class ConnectionTableTest {
 
     boolean mayGiveWay() {
       return isAt(Place.WITHIN_LIMIT) && standing == Standing.UNIDENTIFIED;
-    }
-
-    boolean isUnused() {
-      return mayGiveWay() && !hasCalled && calls == 0;
     }
 
     boolean isIdleFor(long nanos) {
@@ -96,15 +92,16 @@ final class ConnectionTableTest {
       assertThat(count(it -> it.hasMemory) == capacity || freeMemory < asking.memory)
           .as("there is pressure")
           .isTrue();
-      if (why == Eviction.IDLE) {
-        assertThat(isIdleFor(IDLE_NANOS)).isTrue();
-        assertThat(count(it -> it.mayGiveWay() && it.isIdleFor(now - idleSince + 1))).isZero();
-      } else if (why == Eviction.UNUSED) {
-        assertThat(asking.hasCalled && !hasCalled && calls == 0).isTrue();
+      if (asking.standing == Standing.UNIDENTIFIED) {
+        assertThat(hasAdmins && asking.isAt(Place.NONE) && isIdleFor(IDLE_NANOS)).isTrue();
+        assertThat(count(it -> it.isAt(Place.PROBATION))).isEqualTo(ConnectionTable.PROBATION_MAX);
+      }
+      assertThat(why).isEqualTo(calls == 0 ? Eviction.IDLE : Eviction.UNIDENTIFIED);
+      if (calls > 0) {
+        assertThat(count(it -> it.mayGiveWay() && it.calls == 0)).isZero();
       } else {
-        assertThat(count(Client::isUnused)).isZero();
-        assertThat(asking.standing).isNotEqualTo(Standing.UNIDENTIFIED);
-        assertThat(count(it -> it.mayGiveWay() && it.isIdleFor(SURELY_FOUND_NANOS))).isZero();
+        long longer = Math.max(SURELY_FOUND_NANOS, now - idleSince + 1);
+        assertThat(count(it -> it.mayGiveWay() && it.isIdleFor(longer))).isZero();
       }
     }
   }
@@ -133,13 +130,14 @@ final class ConnectionTableTest {
     boolean fits = count(it -> it.hasMemory) < capacity && client.memory <= freeMemory;
     boolean hasDescriptors = hasDescriptors();
     int idle = count(it -> it.mayGiveWay() && it.isIdleFor(SURELY_FOUND_NANOS));
+    boolean isCrowded = count(it -> it.isAt(Place.PROBATION)) == ConnectionTable.PROBATION_MAX;
 
-    Admission admission = table.admit(client.entry, true);
+    Admission admission = table.admit(client.entry, true, hasAdmins);
 
     assertThat(admission == Admission.FREE).isEqualTo(fits);
     if (hasDescriptors) {
       assertThat(admission).isNotEqualTo(Admission.REFUSED);
-      assertThat(idle < 2 || client.isAt(Place.WITHIN_LIMIT)).isTrue();
+      assertThat(!hasAdmins || !isCrowded || idle < 2 || client.isAt(Place.WITHIN_LIMIT)).isTrue();
     }
     if (admission != Admission.REFUSED) {
       open.add(client);
@@ -164,14 +162,13 @@ final class ConnectionTableTest {
     boolean hasWay =
         switch (client.standing) {
           case PEER -> true;
-          case UNIDENTIFIED -> hasDescriptors() && count(Client::isUnused) >= 2;
+          case UNIDENTIFIED -> false;
           case CALLER -> hasDescriptors() && count(Client::mayGiveWay) >= 2;
           case ADMIN ->
               count(it -> it.isAt(Place.ADMIN_RESERVE) && it.calls > 0)
                   < ConnectionTable.ADMIN_RESERVE;
         };
     boolean mustStay = hasWay && !client.isAt(Place.LEAVING);
-    client.hasCalled = true;
     boolean stays = table.keep(client.entry);
     assertThat(stays || !mustStay).as("%s stays", client.standing).isTrue();
     return stays;
@@ -278,16 +275,33 @@ final class ConnectionTableTest {
     assertThat(seenPlaces).containsAll(EnumSet.complementOf(EnumSet.of(Place.NONE)));
   }
 
-  @Test
-  void anonymousClientsGetTheWholeTableAndNewOnesDoNotEvictEachOther() {
+  private List<Client> fillWithIdleClients() {
     begin(200, 400);
     for (int i = 0; i < capacity; i++) {
       Client client = connect();
       assertThat(call(client, Standing.UNIDENTIFIED, "anonymous")).isTrue();
       endCall(client);
     }
-    now += IDLE_NANOS - 1;
-    assertThat(call(connect(), Standing.UNIDENTIFIED, "anonymous")).isFalse();
+    now += SURELY_FOUND_NANOS;
+    return List.copyOf(open);
+  }
+
+  @Test
+  void withoutPermissionsEveryConnectionKeepsItsPlace() {
+    hasAdmins = false;
+    List<Client> established = fillWithIdleClients();
+    for (int i = 0; i < 2 * ConnectionTable.PROBATION_MAX; i++) {
+      assertThat(call(connect(), Standing.UNIDENTIFIED, null)).isFalse();
+    }
+    assertThat(established).allMatch(it -> it.isAt(Place.WITHIN_LIMIT));
+  }
+
+  @Test
+  void aFewSurplusClientsEvictNobody() {
+    fillWithIdleClients();
+    for (int i = 0; i < ConnectionTable.PROBATION_MAX; i++) {
+      assertThat(call(connect(), Standing.UNIDENTIFIED, "anonymous")).isFalse();
+    }
     assertThat(seenEvictions).isEmpty();
   }
 }

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -65,6 +66,75 @@ final class TlsAcceptorTest {
     } finally {
       limiter.close();
       finished.complete(true);
+    }
+  }
+
+  /** A full node with admins, whose handshake threads are blocked. */
+  private static final class FullNode implements AutoCloseable {
+    final EmbeddedChannel timer = new EmbeddedChannel();
+    final SimpleMeterRegistry meters = new SimpleMeterRegistry();
+    private final CompletableFuture<Boolean> finished = new CompletableFuture<>();
+    private final NodeTls tls;
+    private final ConnectionLimiter limiter;
+    private final EmbeddedChannel listener;
+
+    FullNode(Path folder) throws Exception {
+      int limit = 8 * TlsAcceptor.BACKLOG;
+      tls = new TestTls(folder, "test").node("n1", NodeTls.Mode.REQUIRE);
+      MemoryBudget budget = new MemoryBudget(new HeapShares(256L << 20), () -> 0);
+      limiter = new ConnectionLimiter("n1", limit, budget, tls, timer.eventLoop(), meters);
+      limiter.admins(() -> true);
+      for (int i = 0; i < 2 * TlsAcceptor.THREADS; i++) {
+        limiter.cryptography().execute(finished::join);
+      }
+      EmbeddedChannel plaintext = new EmbeddedChannel(limiter.plaintextAcceptor("etcd"));
+      for (int i = 0; i < limit; i++) {
+        plaintext.writeInbound(new EmbeddedChannel());
+      }
+      listener = new EmbeddedChannel(limiter.acceptor("etcd", tls.context(), false));
+    }
+
+    EmbeddedChannel connect() {
+      EmbeddedChannel channel = new EmbeddedChannel();
+      listener.writeInbound(channel);
+      return channel;
+    }
+
+    void beginHandshake() throws SSLException {
+      connect().writeInbound(clientHello(tls));
+    }
+
+    double dropped() {
+      return meters.get("stele.rejected").tag("reason", "TOO_MANY_CONNECTIONS").counter().count();
+    }
+
+    @Override
+    public void close() {
+      limiter.close();
+      finished.complete(true);
+    }
+  }
+
+  @Test
+  void probationDoesNotEndWhileTheHandshakeIsQueued(@TempDir Path folder) throws Exception {
+    try (FullNode node = new FullNode(folder)) {
+      node.beginHandshake();
+      EmbeddedChannel silent = node.connect();
+      node.timer.advanceTimeBy(ConnectionLimiter.PROBATION.toMillis(), TimeUnit.MILLISECONDS);
+      node.timer.runPendingTasks();
+      assertThat(silent.isOpen()).isFalse();
+      assertThat(node.dropped()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void fullNodeRefusesClientsWhileHandshakesAreBackedUp(@TempDir Path folder) throws Exception {
+    try (FullNode node = new FullNode(folder)) {
+      for (int i = 0; i < TlsAcceptor.BACKLOG; i++) {
+        node.beginHandshake();
+      }
+      assertThat(node.dropped()).isZero();
+      assertThat(node.connect().isOpen()).isFalse();
     }
   }
 
