@@ -2,8 +2,8 @@
 /**
  * Access to private members of Ratis. docs/internals/ratis-patches.md lists every use.
  *
- * <p>These are the causes in Ratis 3.3.0, and the fixes to propose there. The last five bugs are
- * worked around through public interfaces.
+ * <p>These are the causes in Ratis 3.3.0, and the fixes to propose there. The last six bugs are
+ * worked around through public interfaces, the very last only in part.
  *
  * <p><b>A commit is applied 100 ms late.</b> {@code AwaitForSignal.signal} sets the old flag and
  * installs a cleared one, so a signal without a waiter is lost. {@code
@@ -82,6 +82,13 @@
  * <p><b>Snapshot installation can loop.</b> {@code LogAppender.shouldInstallSnapshot} keeps
  * notifying a follower whose next index is at the start of the leader's log. This is RATIS-2500,
  * which was fixed after 3.3.0.
+ *
+ * <p><b>An election starts without the server's lock.</b> {@code LeaderElection.askForVotes} locks
+ * its {@code ServerInterface} wrapper instead of {@code RaftServerImpl}. So a pre-vote can carry a
+ * term that another thread is still saving; {@code RaftTransport.requestVote} waits for that write.
+ * Also, {@code initElection} can save its term while an append or a vote saves a later one. If the
+ * earlier term is written last, a restart forgets the later term and its vote. This has no
+ * workaround. Fix: lock {@code RaftServerImpl}.
  */
 @NullMarked
 package dev.stele.server.consensus.ratis.patch;

@@ -224,6 +224,13 @@ final class RaftTransport implements RaftServerRpc {
       throw new IOException("this node does not take part in elections as a candidate");
     }
     RaftServer.Division division = server.getDivision(groupId);
+    // Ratis read the request's term without this lock, so an append or a vote may still be saving
+    // it. The sync below would take that for a failed write.
+    synchronized (division) {
+      if (!division.getInfo().isCandidate()) {
+        throw new IOException("this node is no longer a candidate");
+      }
+    }
     RaftRoles.beforeStanding(division);
     Optional<ElectionTimeouts> timeouts = ElectionTimeouts.of(division);
     if (!request.getPreVote()) {

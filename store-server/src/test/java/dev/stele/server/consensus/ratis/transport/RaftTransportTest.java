@@ -35,6 +35,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -94,6 +95,9 @@ final class RaftTransportTest {
   private String at2;
   private volatile boolean durable = true;
   private volatile boolean mayStand = true;
+  private volatile boolean candidate = true;
+  private volatile long savedTerm = Long.MAX_VALUE;
+  private final Map<String, RaftServer> servers = new ConcurrentHashMap<>();
   private NodeTls tls = NodeTls.OFF;
   private Map<String, String> settled = Map.of();
   private final Set<String> denied = ConcurrentHashMap.newKeySet();
@@ -125,6 +129,48 @@ final class RaftTransportTest {
 
     assertThat(n1.requestVote(vote("n1", "n2", 7)).getTerm()).isEqualTo(7);
     assertThat(n1.requestVote(vote("n1", "n2", 8)).getTerm()).isEqualTo(8);
+  }
+
+  /** Ratis's election thread can read a term that an append or a vote is still saving. */
+  @Test
+  void termThatIsBeingSavedIsNotADiskFailure() throws Exception {
+    RaftTransport n1 = started("n1", "secret", at1);
+    started("n2", "secret", at2);
+    FutureTask<RequestVoteReplyProto> request =
+        new FutureTask<>(
+            () -> n1.requestVote(vote("n1", "n2", 9).toBuilder().setPreVote(true).build()));
+    Thread election = new Thread(request);
+    savedTerm = 8;
+
+    RaftServer.Division division =
+        servers.get("n1").getDivision(RaftGroupId.valueOf(UUID.fromString(GROUP)));
+    synchronized (division) {
+      election.start();
+      await().atMost(MAX_WAIT).until(() -> request.isDone() || isBlockedInTransport(election));
+      candidate = false;
+      savedTerm = 9;
+    }
+
+    assertThatThrownBy(() -> request.get(20, TimeUnit.SECONDS))
+        .hasCauseInstanceOf(IOException.class)
+        .hasMessageContaining("no longer a candidate");
+    assertThat(votes).hasValue(0);
+  }
+
+  private static boolean isBlockedInTransport(Thread thread) {
+    StackTraceElement[] stack = thread.getStackTrace();
+    return stack.length > 0
+        && stack[0].getClassName().equals(RaftTransport.class.getName())
+        && thread.getState() == Thread.State.BLOCKED;
+  }
+
+  @Test
+  void preVoteInATermThatWasNeverSavedIsADiskFailure() throws Exception {
+    RaftTransport n1 = started("n1", "secret", at1);
+    savedTerm = 8;
+    assertThatThrownBy(
+            () -> n1.requestVote(vote("n1", "n2", 9).toBuilder().setPreVote(true).build()))
+        .hasMessage("not durable");
   }
 
   @Test
@@ -594,7 +640,7 @@ final class RaftTransportTest {
             new TransportSettings.VoteGuard() {
               @Override
               public void syncBeforeSend(long term) {
-                if (!durable) {
+                if (!durable || term > savedTerm) {
                   throw new IllegalStateException("not durable");
                 }
               }
@@ -614,6 +660,7 @@ final class RaftTransportTest {
                 new NodeAddress(
                     "", "", settled.getOrDefault(peer.getId().toString(), peer.getAddress())));
     RaftServer server = server();
+    servers.put(id, server);
     RaftTransport transport = new RaftTransport(setup, server, server::requestVote);
     open.add(transport);
     transport.addRaftPeers(List.of(peer("n1", at1), peer("n2", at2)));
@@ -633,6 +680,7 @@ final class RaftTransportTest {
                 switch (method.getName()) {
                   case "getLeaderId" -> RaftPeerId.valueOf("n2");
                   case "isFollower" -> true;
+                  case "isCandidate" -> candidate;
                   case "isListener" -> false;
                   case "getLifeCycleState" -> LifeCycle.State.RUNNING;
                   case "getCurrentTerm" -> currentTerm;
