@@ -298,6 +298,34 @@ final class OrdinaryControllerTest {
   }
 
   @Test
+  void aLateDeleteOfTheOwnerRecordDoesNotOrphanNewerChildren() {
+    apps()
+        .children(INSTANCE)
+        .start(
+            pass -> {
+              if (failing) {
+                throw new IOException("the machine cannot be stopped");
+              }
+              return oneInstance(pass);
+            });
+    write("app/web", "1");
+    store.holdsDeletesOf = "control/children/web/instance";
+    write("app/web", null);
+    assertThat(keys("instance/")).isEmpty();
+    write("app/web", "2");
+    assertThat(keys("instance/")).containsExactly("instance/web/0");
+
+    failing = true;
+    write("app/web", null);
+    store.applyHeldDeletes();
+    advanceSeconds(2);
+    failing = false;
+    advanceSeconds(10);
+    assertThat(keys("instance/")).isEmpty();
+    assertThat(keys("control/")).isEmpty();
+  }
+
+  @Test
   void childrenStayReadableUntilTheCleanupSucceeds() {
     failing = true;
     apps()

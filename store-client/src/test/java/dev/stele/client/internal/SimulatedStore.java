@@ -72,6 +72,11 @@ final class SimulatedStore {
   /** Of a hundred writes, so many get no answer or another one than they should. */
   int faultPercent;
 
+  /** Deletes of this key have an unknown outcome, and wait for {@link #applyHeldDeletes}. */
+  @Nullable String holdsDeletesOf;
+
+  private final List<Runnable> heldDeletes = new ArrayList<>();
+
   SimulatedStore(Random random, FakeScheduler time, List<String> violations) {
     this.random = random;
     this.time = time;
@@ -249,6 +254,12 @@ final class SimulatedStore {
     }
   }
 
+  void applyHeldDeletes() {
+    holdsDeletesOf = null;
+    heldDeletes.forEach(Runnable::run);
+    heldDeletes.clear();
+  }
+
   void checkGuards(List<LeaseRef> guards) {
     if (!guards.stream().allMatch(leases::isHeld)) {
       throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED);
@@ -360,7 +371,14 @@ final class SimulatedStore {
 
     @Override
     public void delete(DeleteRequest request, StreamObserver<DeleteResponse> observer) {
-      write(observer, request.getHeader(), Right.WRITE, () -> SimulatedStore.this.delete(request));
+      Decision<DeleteResponse> decision = () -> SimulatedStore.this.delete(request);
+      if (request.getKey().toStringUtf8().equals(holdsDeletesOf)) {
+        long epochThen = epoch;
+        heldDeletes.add(() -> decideLate(decision, epochThen));
+        observer.onError(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
+      } else {
+        write(observer, request.getHeader(), Right.WRITE, decision);
+      }
     }
 
     @Override

@@ -19,8 +19,9 @@ import java.util.TreeMap;
  * KIND/OWNER/ID}, where the id has no slash, so that each has exactly one possible owner.
  *
  * <p>The owner record {@code control/children/OWNER/KIND} names the controller that manages them.
- * It is written before the first child and deleted after the last. Without it, the facts of another
- * controller or of a person would look like the orphans of a deleted owner.
+ * It is written before the first child, again with each new one, and deleted after the last.
+ * Without it, the facts of another controller or of a person would look like the orphans of a
+ * deleted owner.
  */
 final class Children<C> {
   /** The prefix of owner records within {@link ControlKind}. */
@@ -127,7 +128,7 @@ final class Children<C> {
         writes.putBytes(key(child.getKey()), child.getValue());
       } else {
         // A create that arrives after the owner's cleanup would leave an orphan.
-        writes.create(key(child.getKey()), child.getValue(), ownerKey);
+        writes.createChild(key(child.getKey()), child.getValue(), ownerKey, record);
       }
     }
   }

@@ -102,21 +102,35 @@ final class PassWrites {
     wrote(target, bytes, await(isControl ? ControlKind.write(facts, write) : write.get()), lease);
   }
 
-  /** Creates a fact that was absent, unless {@code owner} has been deleted since. */
-  void create(FactKey<?> target, byte[] bytes, FactKey<?> owner) throws InterruptedException {
+  /**
+   * Creates a child that was absent, unless {@code owner} has been deleted since. It also rewrites
+   * the existing owner {@code record}, so that a delayed delete of that record, from the cleanup of
+   * an earlier owner, fails its condition instead of leaving the child without one.
+   */
+  void createChild(FactKey<?> target, byte[] bytes, FactKey<?> owner, FactKey<?> record)
+      throws InterruptedException {
+    Fact<byte[]> recorded = get(record).orElseThrow();
     TxnResult result =
         await(
             mandate
                 .facts()
                 .txn()
-                .when(Compare.absent(target), Compare.exists(owner))
-                .then(Operation.put(Keys.raw(target.text()), bytes))
+                .when(
+                    Compare.absent(target),
+                    Compare.exists(owner),
+                    Compare.modRevision(record, Compare.Relation.EQUAL, recorded.modRevision()))
+                .then(
+                    Operation.put(Keys.raw(target.text()), bytes),
+                    Operation.put(recorded.key(), recorded.body()))
                 .commit());
     if (!result.succeeded()) {
       throw new CompareFailedException(
-          "another writer has created " + target + " or deleted " + owner, null, result.revision());
+          "another writer has created " + target + ", deleted " + owner + " or changed " + record,
+          null,
+          result.revision());
     }
     wrote(target, bytes, result.revision(), Optional.empty());
+    wrote(record, recorded.body(), result.revision(), Optional.empty());
   }
 
   void delete(FactKey<?> target) throws InterruptedException {

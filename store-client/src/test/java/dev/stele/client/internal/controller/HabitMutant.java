@@ -5,6 +5,7 @@ import dev.stele.client.Compare;
 import dev.stele.client.Fact;
 import dev.stele.client.Facts;
 import dev.stele.client.Leases;
+import dev.stele.client.Operation;
 import dev.stele.client.RawFacts;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Txn;
@@ -28,7 +29,7 @@ public enum HabitMutant {
   CHILD_WAKES_NO_OWNER,
   /** A term starts only with the keys whose own facts exist. */
   ORPHANS_NOT_SCANNED,
-  /** A child is created although its owner has been deleted. */
+  /** A child is created without regard to its owner or the owner record. */
   CREATE_IGNORES_OWNER,
   /** A key's own writes count as those of another writer. */
   OWN_WRITES_NOT_RECOGNIZED,
@@ -98,6 +99,9 @@ public enum HabitMutant {
   private Object[] arguments(String method, Object[] given) {
     if (this == CREATE_IGNORES_OWNER && method.equals("when")) {
       return new Object[] {new Compare[] {((Compare[]) given[0])[0]}};
+    }
+    if (this == CREATE_IGNORES_OWNER && method.equals("then")) {
+      return new Object[] {new Operation[] {((Operation[]) given[0])[0]}};
     }
     if (this == CHILD_WAKES_NO_OWNER && method.equals("listen")) {
       Consumer<List<Change>> listener = (Consumer<List<Change>>) given[0];
