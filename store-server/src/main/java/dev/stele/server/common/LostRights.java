@@ -46,6 +46,8 @@ public final class LostRights {
               (name, rights) ->
                   lost.computeIfAbsent(name, first -> new TreeSet<>()).addAll(rights));
     }
+    // Only now, because a caller that was shut out at the time of its loss may have returned.
+    lost.keySet().removeIf(name -> !now.mayCall(name));
     return lost;
   }
 

@@ -149,8 +149,11 @@ final class CallerReport {
           .addAllGaps(bounded(lost(period, snapshot.permissions())));
     }
     requireWhole(period, observed.get(), "began observing", report);
-    if (!history.rights().covers(period) || !history.lost().covers(period)) {
+    if (!history.rights().covers(period)) {
       overflow(report);
+    }
+    if (!history.lost().covers(period)) {
+      report.addGaps("saw too many revocations to remember them for the period");
     }
   }
 

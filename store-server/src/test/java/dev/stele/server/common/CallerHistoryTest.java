@@ -119,6 +119,16 @@ final class CallerHistoryTest {
   }
 
   @Test
+  void aLossWhileACallerIsShutOutCountsOnceItReturns() {
+    grant("job", "write a/");
+    change("deny/paused", "job");
+    change("role/r", "write b/");
+    assertThat(lost()).isEqualTo("{}");
+    change("deny/paused", "other");
+    assertThat(lost()).isEqualTo("{job=[write a/]}");
+  }
+
+  @Test
   void tooManyLossesLeaveThePeriodUncovered() {
     grant("job", "write a/0");
     for (int i = 1; i <= 33; i++) {

@@ -325,15 +325,14 @@ public final class Permissions {
   }
 
   /**
-   * What each name in a grant could do with {@code earlier}, and cannot do now. Names that are
-   * refused in every mode are left out. No replicated rule depends on this.
+   * What each name in a grant could do with {@code earlier}, and cannot do now. No replicated rule
+   * depends on this.
    */
   public SortedMap<String, List<String>> lostSince(Permissions earlier) {
     SortedMap<String, List<String>> lost = new TreeMap<>();
     Stream.concat(earlier.grants.all().stream(), grants.all().stream())
         .flatMap(grant -> grant.names().stream())
         .distinct()
-        .filter(name -> name.endsWith(Grant.ANY_END) || !isShutOut(name, List.of()))
         .forEach(
             name -> {
               // A wildcard matches itself, except for the bare one.
@@ -344,6 +343,11 @@ public final class Permissions {
               }
             });
     return lost;
+  }
+
+  /** Whether a name in a grant can match a caller that is not shut out. */
+  public boolean mayCall(String name) {
+    return name.endsWith(Grant.ANY_END) || !isShutOut(name, List.of());
   }
 
   /** Whether the caller is refused with any credential, and in every mode. */
