@@ -6,6 +6,7 @@ import dev.stele.client.AppliedQuery;
 import dev.stele.client.AppliedReport;
 import dev.stele.client.Cluster;
 import dev.stele.client.FactKey;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Pass;
 import dev.stele.client.internal.controller.Mutant;
@@ -52,6 +53,9 @@ final class SimulatedRollouts {
   private static final Duration BAKE = Duration.ofSeconds(1);
   private static final long HOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(1_500);
 
+  /** A watcher that stays connected for so long has answered a keepalive. */
+  private static final long KEEPALIVE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   /** What is kept of a ring that had the body before. */
   private static final Pattern SAME = Pattern.compile("\"SAME\",\"before\":(\\d+)");
 
@@ -78,7 +82,7 @@ final class SimulatedRollouts {
   private final Map<String, List<String>> plans = new HashMap<>();
 
   /** By term and revision: since when it has heard nothing but yes from each watcher's stream. */
-  private final Map<String, Map<String, Long>> yeses = new HashMap<>();
+  private final Map<String, Map<String, Yes>> yeses = new HashMap<>();
 
   private final Set<String> baked = new HashSet<>();
   private int begun;
@@ -135,6 +139,13 @@ final class SimulatedRollouts {
           .build();
     }
   }
+
+  /**
+   * An unbroken yes from one stream.
+   *
+   * @param bakedRevision the store's revision when it had first lasted; until then the largest long
+   */
+  private record Yes(long sinceNanos, long bakedRevision) {}
 
   SimulatedRollouts(SimulatedStore store, List<String> violations) {
     this.store = store;
@@ -202,7 +213,7 @@ final class SimulatedRollouts {
                 return report;
               }
               if (bug == Mutant.NO_REPORT_FOR_A_YES) {
-                return new AppliedReport(AppliedReport.Outcome.APPLIED, List.of(), List.of(), null);
+                return assumedYes(query);
               }
               if (failure != null) {
                 throw new java.util.concurrent.CompletionException(failure);
@@ -220,6 +231,32 @@ final class SimulatedRollouts {
         refusing.add(ring);
       }
     }
+  }
+
+  /**
+   * Assumes that the ring's watchers are up to date. It has to name them: each watcher bakes on its
+   * own, so a yes from nobody only restarts the bake.
+   */
+  private AppliedReport assumedYes(AppliedQuery query) {
+    Selector asked = query.selector().orElseThrow();
+    List<AppliedReport.Watcher> assumed =
+        watchers.stream()
+            .filter(it -> Selector.key(FactKey.parse(RING, it.ring)).equals(asked))
+            .map(
+                it ->
+                    new AppliedReport.Watcher(
+                        it.name,
+                        AppliedReport.State.APPLIED,
+                        "",
+                        it.incarnation,
+                        store.revision(),
+                        0,
+                        "",
+                        true,
+                        0,
+                        ""))
+            .toList();
+    return new AppliedReport(AppliedReport.Outcome.APPLIED, assumed, List.of(), null);
   }
 
   private static AppliedReport withoutEarlierRefusals(AppliedReport report, long revision) {
@@ -250,19 +287,29 @@ final class SimulatedRollouts {
     return new AppliedReport(report.outcome(), same, report.unheardNodes(), report.info());
   }
 
+  /** A ring has baked once enough watchers were really heard to have outlived their bake. */
   private void hearYes(String ring, AppliedReport report, int needed) {
     long now = store.time.nanoTime();
-    Map<String, Long> before = yeses.getOrDefault(ring, Map.of());
-    Map<String, Long> since = new HashMap<>();
+    Map<String, Yes> before = yeses.getOrDefault(ring, Map.of());
+    Map<String, Yes> streams = new HashMap<>();
+    int outlived = 0;
     for (AppliedReport.Watcher watcher : report.watchers()) {
       if (watcher.state() == AppliedReport.State.APPLIED) {
         String stream = watcher.name() + "#" + watcher.incarnation();
-        since.put(stream, before.getOrDefault(stream, now));
+        Yes yes = before.getOrDefault(stream, new Yes(now, Long.MAX_VALUE));
+        long lasted = now - yes.sinceNanos();
+        // The steps look at their clock a little later.
+        if (lasted >= BAKE.toNanos() / 2) {
+          yes = new Yes(yes.sinceNanos(), Math.min(yes.bakedRevision(), store.revision()));
+        }
+        streams.put(stream, yes);
+        if (watcher.applied() > yes.bakedRevision() || lasted >= KEEPALIVE_NANOS) {
+          outlived++;
+        }
       }
     }
-    yeses.put(ring, since);
-    // The steps look at their clock a little later.
-    if (since.values().stream().filter(at -> now - at >= BAKE.toNanos() / 2).count() >= needed) {
+    yeses.put(ring, streams);
+    if (outlived >= needed) {
       baked.add(ring);
     }
   }
