@@ -297,7 +297,7 @@ final class ConnectionTableTest {
   }
 
   @Test
-  void aFewSurplusClientsEvictNobody() {
+  void surplusClientsOnProbationEvictNoConnection() {
     fillWithIdleClients();
     for (int i = 0; i < ConnectionTable.PROBATION_MAX; i++) {
       assertThat(call(connect(), Standing.UNIDENTIFIED, "anonymous")).isFalse();

@@ -86,7 +86,7 @@ final class EvidenceTest {
   }
 
   @Test
-  void aPeerThatFindsNobodyDelaysACampaignThatAnotherCannotCheck() {
+  void aFailedCallbackDelaysTheCampaignDespiteAnUncheckedAnswer() {
     Evidence known = ASKED.answered(OWN, "b", finds(Found.UNCHECKED, 0), 0);
     for (int miss = 0; miss < 3; miss++) {
       known = known.answered(OWN, "c", finds(Found.NOBODY, 0), 2_000);
