@@ -205,11 +205,13 @@ final class CertificateFuzzTest {
   @Test
   void keyFiles() throws Exception {
     KeyPair ed25519 = RawCertificates.key("Ed25519", 255, Seeds.ofRun());
-    for (KeyPair pair : List.of(raw.caKey, raw.leafKey, ed25519)) {
+    // The JDK caches RSA blinding values by modulus, so a damaged key can break its original.
+    KeyPair rsa = RawCertificates.key("RSA", 1024, Seeds.ofRun() + 1);
+    KeyPair pkcs1 = RawCertificates.key("RSA", 1024, Seeds.ofRun() + 2);
+    for (KeyPair pair : List.of(rsa, raw.leafKey, ed25519)) {
       fuzzKey(pair, pair.getPrivate().getEncoded());
     }
-    byte[] pkcs1 = DerElement.first(raw.caKey.getPrivate().getEncoded()).children().get(2).content;
-    fuzzKey(raw.caKey, pkcs1);
+    fuzzKey(pkcs1, DerElement.first(pkcs1.getPrivate().getEncoded()).children().get(2).content);
     BigInteger secret = ((ECPrivateKey) raw.leafKey.getPrivate()).getS();
     byte[] padded = DerMutator.join(new byte[32], secret.toByteArray());
     fuzzKey(
