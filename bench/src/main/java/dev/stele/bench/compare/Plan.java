@@ -63,6 +63,10 @@ record Plan(
           Row.EMBEDDED_MEMORY,
           Row.CLAIMS_SPREAD,
           Row.KUBE_LIST,
+          Row.DELAY_FOLLOWER_GET_1,
+          Row.DELAY_GET_16,
+          Row.DELAY_FOLLOWER_GET_16,
+          Row.DELAY_FOLLOWER_RENEWAL,
           Row.GC_PAUSE,
           Row.FAILOVER,
           Row.LARGE_MEMORY);
