@@ -29,6 +29,8 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that a vote is on the disk before another node hears of it. */
 @Tag("integration")
@@ -162,6 +164,27 @@ final class VoteOrderTest {
           Files.createTempFile(directory, "empty", ""),
           current().resolve("raft-meta"),
           StandardCopyOption.REPLACE_EXISTING);
+      node.start();
+      String raft = node.settings().self().raft();
+      try (PretendedNode other = new PretendedNode("test", "n3", "n1", raft)) {
+        assertThat(other.askForVote(7).getServerReply().getSuccess()).isFalse();
+        assertThat(other.askForVote(8).getServerReply().getSuccess()).isTrue();
+      }
+    }
+  }
+
+  /** Ratis's election thread takes no lock, so it can write to the file after a later vote. */
+  @ParameterizedTest
+  @ValueSource(strings = {"term=6\nvotedFor=n1\n", "term=7\nvotedFor=\n"})
+  void voteSurvivesALateWriteOfAnEarlierState(String late) throws Exception {
+    try (TestCluster cluster = three()) {
+      TestNode node = cluster.node("n1");
+      node.start();
+      try (PretendedNode candidate = pretended(cluster)) {
+        assertThat(candidate.askForVote(7).getServerReply().getSuccess()).isTrue();
+      }
+      node.kill();
+      Files.writeString(current().resolve("raft-meta"), late);
       node.start();
       String raft = node.settings().self().raft();
       try (PretendedNode other = new PretendedNode("test", "n3", "n1", raft)) {

@@ -83,7 +83,7 @@ public final class RaftLogChecker {
       }
       return;
     }
-    if (VoteFile.restore(current, durable)) {
+    if (VoteFile.restoreIfEmpty(current, durable)) {
       LOG.atWarn()
           .addKeyValue("node", node)
           .log(
@@ -107,6 +107,12 @@ public final class RaftLogChecker {
     fitsStore(read, copy.isPresent());
     delete(stale, "an earlier copy of the directory");
     Installed.forgetBefore(raft, durable);
+    // Comes last, because an old term is also how an incomplete copy of the directory is detected.
+    if (VoteFile.restoreIfOverwritten(current)) {
+      LOG.atWarn()
+          .addKeyValue("node", node)
+          .log("restored the latest term and vote, because earlier ones had overwritten them");
+    }
   }
 
   private List<Segment> fitToCopy(List<Segment> segments, Installed copy) throws IOException {

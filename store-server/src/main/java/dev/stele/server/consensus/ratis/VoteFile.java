@@ -5,92 +5,117 @@ import dev.stele.server.common.DurableFiles;
 import dev.stele.server.port.LogPosition;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.Properties;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 
 /**
- * The file in which Ratis stores this node's term and vote, and a hard link to it.
+ * The file in which Ratis stores this node's term and vote, and a copy of the latest ones that were
+ * sent to another node.
  *
- * <p>Ratis writes a new file and renames it over the old one. If the disk is full, it renames the
- * new file even though it is empty. The old file would then be lost, and the node could never start
- * again. So the file has a hard link, which needs no disk space.
+ * <p>Ratis can lose them in two ways. On a full disk, it renames an empty file over its old one.
+ * And its election thread writes without the server's lock, so it can overwrite a later term.
+ *
+ * <p>The copy is no hard link, because that thread may still have the linked file open.
  */
 final class VoteFile {
   /** Ratis's name for it. */
   static final String NAME = "raft-meta";
 
   private static final String KEPT = "raft-meta.told";
-  private static final Pattern TERM = Pattern.compile("^term=(\\d+)$", Pattern.MULTILINE);
+  private static final String TERM = "term";
+  private static final String VOTED_FOR = "votedFor";
 
   private VoteFile() {}
 
+  /** Orders the states of a node in time: by term, and within a term a vote comes last. */
+  static long rank(long term, boolean voted) {
+    return 2 * term + (voted ? 1 : 0);
+  }
+
+  static long rank(RaftStorageMetadata vote) {
+    return rank(vote.getTerm(), !vote.getVotedFor().toString().isEmpty());
+  }
+
   /**
-   * Creates the hard link to the current file, before its content is sent to another node. The
-   * caller syncs {@code current} afterwards. No link is created if the file system does not support
-   * hard links.
+   * Writes the copy, before {@code vote} is sent to another node. The caller syncs {@code current}
+   * afterwards. Writes nothing if the copy is up to date, so a node can start on a full disk.
    */
-  static void keep(Path current) throws IOException {
+  static void keep(Path current, RaftStorageMetadata vote) throws IOException {
     Path kept = current.resolve(KEPT);
-    Path next = current.resolve(KEPT + DurableFiles.UNFINISHED);
-    // Left by a crash, or by renaming a file onto its own hard link, which does nothing.
-    Files.deleteIfExists(next);
-    try {
-      Files.createLink(next, current.resolve(NAME));
-    } catch (IOException | UnsupportedOperationException noLinks) {
-      // An older vote must not come back in place of this one.
-      Files.deleteIfExists(kept);
-      return;
+    if (read(kept).filter(it -> rank(it) >= rank(vote)).isEmpty()) {
+      Path next = current.resolve(KEPT + DurableFiles.UNFINISHED);
+      // Up to release 1.1.0, a crash can leave a hard link to Ratis's file under this name.
+      DurableFiles.REAL.delete(next);
+      DurableFiles.REAL.write(next, encode(vote));
+      DurableFiles.REAL.rename(next, kept);
     }
-    if (Files.size(next) == 0) {
-      throw new IOException(NAME + " is empty");
-    }
-    DurableFiles.REAL.rename(next, kept);
   }
 
   /**
-   * Replaces {@link #keep} on Windows. There, Ratis could not replace its file while a link to it
-   * is open, and only the sync of a file makes Ratis's rename durable.
-   */
-  static void keepCopy(Path current, RaftStorageMetadata vote) throws IOException {
-    Properties entries = new Properties();
-    entries.setProperty("term", Long.toString(vote.getTerm()));
-    entries.setProperty("votedFor", vote.getVotedFor().toString());
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    entries.store(bytes, "");
-    DurableFiles.REAL.replace(current.resolve(KEPT), bytes.toByteArray());
-  }
-
-  /**
-   * If the file is empty, restores the term and vote last sent to other nodes. Returns whether it
-   * did.
+   * If the file is empty, restores it from the copy. Returns whether it did.
    *
    * @param durable the store's last durable entry
-   * @throws DamagedLogException if they are unknown. An earlier release may have voted after the
-   *     hard link was created, and a vote is never older than the log
+   * @throws DamagedLogException if the term and vote are unknown. An earlier release may have voted
+   *     after the copy was written, and a vote is never older than the log
    */
-  static boolean restore(Path current, LogPosition durable) throws IOException {
+  static boolean restoreIfEmpty(Path current, LogPosition durable) throws IOException {
     Path file = current.resolve(NAME);
     if (Files.size(file) > 0) {
       return false;
     }
-    Path kept = current.resolve(KEPT);
-    String votes = DurableFiles.exists(kept) ? Files.readString(kept) : "";
-    Matcher term = TERM.matcher(votes);
-    if (!term.find() || Long.parseLong(term.group(1)) < durable.term()) {
+    Optional<RaftStorageMetadata> kept = read(current.resolve(KEPT));
+    if (kept.isEmpty() || kept.get().getTerm() < durable.term()) {
       throw DamagedLogException.in(current, "the file with this node's term and vote is empty");
     }
-    DurableFiles.REAL.replace(file, votes.getBytes(StandardCharsets.UTF_8));
+    DurableFiles.REAL.replace(file, encode(kept.get()));
+    return true;
+  }
+
+  /** If the file differs from the copy and is no later, restores it. Returns whether it did. */
+  static boolean restoreIfOverwritten(Path current) throws IOException {
+    Path file = current.resolve(NAME);
+    Optional<RaftStorageMetadata> saved = read(file);
+    Optional<RaftStorageMetadata> kept = read(current.resolve(KEPT));
+    if (saved.isEmpty()
+        || kept.isEmpty()
+        || kept.equals(saved)
+        || rank(kept.get()) < rank(saved.get())) {
+      return false;
+    }
+    DurableFiles.REAL.replace(file, encode(kept.get()));
     return true;
   }
 
   /** Whether the saved term is below that of {@code entry}, which no node writes. */
   static boolean isBefore(Path current, LogPosition entry) throws IOException {
-    Matcher term = TERM.matcher(Files.readString(current.resolve(NAME)));
-    return !term.find() || Long.parseLong(term.group(1)) < entry.term();
+    return read(current.resolve(NAME)).filter(it -> it.getTerm() >= entry.term()).isEmpty();
+  }
+
+  /** Empty if the file is missing or malformed. Ratis refuses to start if its own is malformed. */
+  private static Optional<RaftStorageMetadata> read(Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      Properties entries = new Properties();
+      entries.load(in);
+      long term = Long.parseLong(entries.getProperty(TERM, ""));
+      return Optional.ofNullable(entries.getProperty(VOTED_FOR))
+          .map(id -> RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf(id)));
+    } catch (NoSuchFileException | IllegalArgumentException unusable) {
+      return Optional.empty();
+    }
+  }
+
+  private static byte[] encode(RaftStorageMetadata vote) throws IOException {
+    Properties entries = new Properties();
+    entries.setProperty(TERM, Long.toString(vote.getTerm()));
+    entries.setProperty(VOTED_FOR, vote.getVotedFor().toString());
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    entries.store(bytes, "");
+    return bytes.toByteArray();
   }
 }

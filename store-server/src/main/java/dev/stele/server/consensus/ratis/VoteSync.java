@@ -5,7 +5,6 @@ import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.ratis.transport.TransportSettings.VoteGuard;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.StoreFault;
-import dev.stele.tls.internal.PlatformFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -23,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>So every message that another node relies on passes through here first. Ratis renames the file
  * before it builds such a message, and keeps the content of the latest file in memory. If that
- * content is already synced, nothing is done. So a vote costs one sync, and a heartbeat none. Any
- * thread.
+ * content is later than the durable one, {@link VoteFile} copies it, and the directory is synced.
+ * So a heartbeat costs no sync. Any thread.
  *
  * <p>Terms that a node has only learned matter too. Of five nodes, D learns term 5 from leader A
  * and acknowledges an entry, which commits on A, B and D. If D loses power and forgets term 5, then
@@ -32,10 +31,15 @@ import org.jspecify.annotations.Nullable;
  * acknowledged entry is lost.
  */
 final class VoteSync {
+  private static final long NOTHING = -1;
+
   private final DurableFiles disk;
   private final FaultPolicy faults;
   private volatile @Nullable Opened opened;
-  private volatile @Nullable RaftStorageMetadata durable;
+
+  /** The {@link VoteFile#rank} of the latest durable term and vote; it never decreases. */
+  private volatile long durable = NOTHING;
+
   private volatile @Nullable StoreFault failed;
 
   /**
@@ -57,19 +61,16 @@ final class VoteSync {
   void opened(RaftStorage storage, Path raftDirectory) {
     Path current = storage.getStorageDir().getCurrentDir().toPath();
     Path group = storage.getStorageDir().getRoot().toPath();
-    Written written = storage.getMetadataFile()::getMetadata;
     opened(
-        written,
-        PlatformFiles.isWindows(current)
-            ? () -> VoteFile.keepCopy(current, written.last())
-            : () -> VoteFile.keep(current),
+        storage.getMetadataFile()::getMetadata,
+        vote -> VoteFile.keep(current, vote),
         List.of(current, group, raftDirectory));
   }
 
-  /** Preserves the current vote file, in case the next one can't be written. */
+  /** Copies a term and vote to where Ratis cannot overwrite them. */
   @FunctionalInterface
   interface Keeper {
-    void keep() throws IOException;
+    void keep(RaftStorageMetadata vote) throws IOException;
   }
 
   /**
@@ -93,6 +94,15 @@ final class VoteSync {
    * write a term, it uses the term anyway and does not retry the write.
    */
   void syncBeforeSend(long term) {
+    require(term, /* voted= */ false);
+  }
+
+  /** The same for a message that reports a vote in {@code term}. */
+  void syncVoteBeforeSend(long term) {
+    require(term, /* voted= */ true);
+  }
+
+  private void require(long term, boolean voted) {
     StoreFault earlier = failed;
     if (earlier != null) {
       throw new StoreFault("cannot sync this node's vote to disk", earlier);
@@ -103,11 +113,12 @@ final class VoteSync {
     }
     try {
       RaftStorageMetadata last = storage.written().last();
-      if (last.getTerm() < term) {
-        throw new IOException("expected term " + term + " on disk, but found " + last);
+      if (VoteFile.rank(last) > durable) {
+        sync(storage, last);
       }
-      if (!last.equals(durable)) {
-        sync(storage);
+      if (durable < VoteFile.rank(term, voted)) {
+        String expected = (voted ? "a vote in term " : "term ") + term;
+        throw new IOException("expected " + expected + " on disk, but found " + last);
       }
     } catch (IOException e) {
       throw fatal(e);
@@ -117,12 +128,12 @@ final class VoteSync {
   /** Whether {@link #syncBeforeSend(long)} would return at once. Does not wait for the disk. */
   boolean isDurable(long term) {
     Opened storage = opened;
-    RaftStorageMetadata synced = durable;
-    if (failed != null || storage == null || synced == null || synced.getTerm() < term) {
+    long synced = durable;
+    if (failed != null || storage == null || synced < VoteFile.rank(term, /* voted= */ false)) {
       return false;
     }
     try {
-      return storage.written().last().equals(synced);
+      return VoteFile.rank(storage.written().last()) <= synced;
     } catch (IOException reportedLater) {
       return false;
     }
@@ -141,6 +152,11 @@ final class VoteSync {
       }
 
       @Override
+      public void syncVoteBeforeSend(long term) {
+        VoteSync.this.syncVoteBeforeSend(term);
+      }
+
+      @Override
       public boolean isDurable(long term) {
         return VoteSync.this.isDurable(term);
       }
@@ -152,18 +168,16 @@ final class VoteSync {
     };
   }
 
-  private synchronized void sync(Opened storage) throws IOException {
-    // Read before the sync, which may not cover a rename that happens while it runs.
-    RaftStorageMetadata last = storage.written().last();
-    if (last.equals(durable)) {
+  private synchronized void sync(Opened storage, RaftStorageMetadata vote) throws IOException {
+    if (VoteFile.rank(vote) <= durable) {
       return;
     }
-    storage.keeper().keep();
-    boolean first = durable == null;
+    storage.keeper().keep(vote);
+    boolean first = durable == NOTHING;
     for (Path folder : first ? storage.folders() : storage.folders().subList(0, 1)) {
       disk.sync(folder);
     }
-    durable = last;
+    durable = VoteFile.rank(vote);
   }
 
   private StoreFault fatal(IOException cause) {

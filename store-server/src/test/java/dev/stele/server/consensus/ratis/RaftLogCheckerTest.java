@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
+import java.util.List;
 import java.util.stream.IntStream;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
@@ -338,6 +339,7 @@ final class RaftLogCheckerTest {
     refused(0).as("only the first copy has entry 3").hasMessageContaining("is followed by");
 
     files.open(0, 10);
+    keep(1, "n1");
     replace(files.current().resolve("raft-meta"), "term=0\nvotedFor=\n");
     refused(0).hasMessageContaining("older than its log");
     assertThat(stale.file()).exists();
@@ -389,50 +391,66 @@ final class RaftLogCheckerTest {
   @Test
   void lastSentVoteIsRestoredWhenVoteFileIsEmpty() throws IOException {
     Path votes = files.current().resolve("raft-meta");
-    VoteFile.keep(files.current());
-    String reported = Files.readString(votes);
-    VoteFile.keep(files.current());
-    replace(votes, "");
-    check(-1);
-    assertThat(votes).hasContent(reported);
-    replace(votes, "term=2\nvotedFor=n2\n");
-    check(-1);
-    assertThat(votes).hasContent("term=2\nvotedFor=n2\n");
-  }
-
-  @Test
-  void copyOfTheVoteIsRestoredInTheFormatOfRatis() throws IOException {
-    Path votes = files.current().resolve("raft-meta");
-    VoteFile.keepCopy(files.current(), RaftStorageMetadata.valueOf(7, RaftPeerId.valueOf("n2")));
+    keep(7, "n2");
     replace(votes, "");
     check(-1);
     assertThat(Files.readAllLines(votes)).contains("term=7", "votedFor=n2");
+    replace(votes, "term=8\nvotedFor=n2\n");
+    check(-1);
+    assertThat(votes).hasContent("term=8\nvotedFor=n2\n");
+  }
+
+  @Test
+  void lastSentVoteIsRestoredOverAnyEarlierState() throws IOException {
+    Path votes = files.current().resolve("raft-meta");
+    keep(7, "n2");
+    keep(6, "n1");
+    for (String late : List.of("6\nvotedFor=n1", "7\nvotedFor=", "7\nvotedFor=n3")) {
+      replace(votes, "term=" + late + "\n");
+      check(-1);
+      assertThat(Files.readAllLines(votes)).contains("term=7", "votedFor=n2");
+    }
+  }
+
+  @Test
+  void hardLinksOfEarlierReleasesAreReplacedWithoutChangingTheVoteFile() throws IOException {
+    Path votes = files.current().resolve("raft-meta");
+    String before = Files.readString(votes);
+    Files.createLink(votes.resolveSibling("raft-meta.told"), votes);
+    Files.createLink(votes.resolveSibling("raft-meta.told.tmp"), votes);
+    keep(7, "n2");
+    assertThat(votes).hasContent(before);
   }
 
   @Test
   void emptyVoteFileIsRejectedIfLastVoteIsUnknown() throws IOException {
     Path votes = files.current().resolve("raft-meta");
     files.open(0, 10);
-    String reported = Files.readString(votes);
     replace(votes, "");
     refused(-1).hasMessageContaining("the file with this node's term and vote is empty");
-    assertThatThrownBy(() -> VoteFile.keep(files.current())).isInstanceOf(IOException.class);
+    Files.writeString(votes.resolveSibling("raft-meta.told"), "term=1\n");
+    refused(-1).hasMessageContaining("the file with this node's term and vote is empty");
     // An earlier release has gone on to another term since then.
-    replace(votes, reported);
-    VoteFile.keep(files.current());
-    replace(votes, "");
-    assertThatThrownBy(() -> VoteFile.restore(files.current(), new LogPosition(2, 0)))
+    keep(1, "n1");
+    assertThatThrownBy(() -> VoteFile.restoreIfEmpty(files.current(), new LogPosition(2, 0)))
         .isInstanceOf(DamagedLogException.class);
   }
 
+  /** Ratis interrupts the threads that ask for votes. */
   @Test
-  void olderVoteIsNotRestoredIfBackupOfNewVoteFailed() throws IOException {
-    VoteFile.keep(files.current());
-    Path votes = files.current().resolve("raft-meta");
-    Files.delete(votes);
-    VoteFile.keep(files.current());
-    Files.createFile(votes);
-    refused(-1).hasMessageContaining("the file with this node's term and vote is empty");
+  void interruptDoesNotStopTheCopyOfAVote() throws IOException {
+    keep(6, "n1");
+    Thread.currentThread().interrupt();
+    try {
+      keep(7, "n1");
+    } finally {
+      assertThat(Thread.interrupted()).isTrue();
+    }
+    assertThat(Files.readAllLines(files.current().resolve("raft-meta.told"))).contains("term=7");
+  }
+
+  private void keep(long term, String votedFor) throws IOException {
+    VoteFile.keep(files.current(), RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf(votedFor)));
   }
 
   /** As Ratis does: under a new name first. */

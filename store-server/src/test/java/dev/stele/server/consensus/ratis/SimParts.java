@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.consensus.ratis.transport.TransportSettings.VoteGuard;
 import dev.stele.server.consensus.readindex.RaftView;
+import dev.stele.server.port.FaultPolicy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Supplier;
@@ -20,9 +21,10 @@ public final class SimParts {
     return status;
   }
 
-  public static VoteGuard votes(Supplier<RaftStorageMetadata> saved, Runnable sync) {
-    VoteSync votes = new VoteSync(directory -> sync.run(), (what, cause) -> {});
-    votes.opened(saved::get, () -> {}, List.of(Path.of("raft")));
+  public static VoteGuard votes(
+      Supplier<RaftStorageMetadata> saved, Runnable sync, FaultPolicy faults) {
+    VoteSync votes = new VoteSync(directory -> sync.run(), faults);
+    votes.opened(saved::get, vote -> {}, List.of(Path.of("raft")));
     return votes.guard(() -> true);
   }
 

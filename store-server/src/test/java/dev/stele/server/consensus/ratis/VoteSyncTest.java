@@ -82,7 +82,7 @@ final class VoteSyncTest {
               written = vote(2, "n3");
             },
             this::fault);
-    votes.opened(() -> written, () -> {}, List.of(CURRENT));
+    votes.opened(() -> written, vote -> {}, List.of(CURRENT));
     votes.syncBeforeSend();
     votes.syncBeforeSend();
     assertThat(synced).containsExactly(CURRENT, CURRENT);
@@ -101,7 +101,7 @@ final class VoteSyncTest {
               synced.add(folder);
             },
             this::fault);
-    votes.opened(() -> written, () -> {}, List.of(CURRENT));
+    votes.opened(() -> written, vote -> {}, List.of(CURRENT));
     ExecutorService threads = Executors.newFixedThreadPool(2);
     try {
       Future<?> first = threads.submit(() -> votes.syncBeforeSend());
@@ -142,6 +142,27 @@ final class VoteSyncTest {
   }
 
   @Test
+  void voteThatWasOverwrittenBeforeItsSyncIsNotSent() {
+    VoteSync votes = opened();
+    written = vote(2, "");
+    assertThatThrownBy(() -> votes.syncVoteBeforeSend(2))
+        .isInstanceOf(StoreFault.class)
+        .hasRootCauseMessage("expected a vote in term 2 on disk, but found " + written);
+  }
+
+  @Test
+  void voteThatWasOverwrittenAfterItsSyncStaysDurable() {
+    VoteSync votes = opened();
+    written = vote(3, "n2");
+    votes.syncVoteBeforeSend(3);
+    written = vote(2, "n1");
+    assertThat(votes.isDurable(3)).isTrue();
+    votes.syncVoteBeforeSend(3);
+    assertThat(kept).containsExactly(vote(3, "n2"));
+    assertThat(faults).isEmpty();
+  }
+
+  @Test
   void noMessageIsSentBeforeStorageOpens() {
     VoteSync votes = new VoteSync(synced::add, this::fault);
     assertThatThrownBy(votes::syncBeforeSend).isInstanceOf(IllegalStateException.class);
@@ -157,7 +178,7 @@ final class VoteSyncTest {
               synced.add(folder);
             },
             this::fault);
-    votes.opened(() -> written, () -> kept.add(written), List.of(CURRENT, GROUP));
+    votes.opened(() -> written, kept::add, List.of(CURRENT, GROUP));
     return votes;
   }
 

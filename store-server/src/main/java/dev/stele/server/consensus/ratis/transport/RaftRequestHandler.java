@@ -30,6 +30,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
@@ -193,7 +194,7 @@ final class RaftRequestHandler {
             call,
             checked(caller, request.getServerRequest()),
             request,
-            () -> work(caller, call, () -> voter.vote(request)));
+            () -> work(caller, call, () -> vote(request)));
       }
       case ELECTION -> {
         StartLeaderElectionRequestProto request =
@@ -203,7 +204,7 @@ final class RaftRequestHandler {
             call,
             checked(caller, request.getServerRequest()),
             request,
-            () -> work(caller, call, () -> stand(request)));
+            () -> work(caller, call, () -> synced(stand(request), 0)));
       }
       case INSTALL -> {
         InstallSnapshotRequestProto request =
@@ -213,7 +214,8 @@ final class RaftRequestHandler {
             call,
             checked(caller, request.getServerRequest()),
             request,
-            () -> work(caller, call, () -> settings.installs().installRequested(request)));
+            () ->
+                work(caller, call, () -> synced(settings.installs().installRequested(request), 0)));
       }
       case TERM -> {
         // Empty up to release 0.5.0.
@@ -249,6 +251,15 @@ final class RaftRequestHandler {
         .setTerm(division().getInfo().getCurrentTerm())
         .setIndex(System.currentTimeMillis())
         .build();
+  }
+
+  private MessageLite vote(RequestVoteRequestProto request) throws IOException {
+    RequestVoteReplyProto reply = voter.vote(request);
+    if (request.getPreVote() || !reply.getServerReply().getSuccess()) {
+      return synced(reply, 0);
+    }
+    settings.votes().syncVoteBeforeSend(request.getCandidateTerm());
+    return reply;
   }
 
   /**
@@ -420,10 +431,7 @@ final class RaftRequestHandler {
               append.call(),
               reply.getIsHearbeat() ? new FrameCodec.Message(reply) : new AppendAck(reply));
     } else {
-      block(
-          append.caller(),
-          append.call(),
-          () -> sendReply(append.caller(), append.call(), reply, term));
+      work(append.caller(), append.call(), () -> synced(reply, term));
     }
   }
 
@@ -452,7 +460,7 @@ final class RaftRequestHandler {
         call,
         () -> {
           try {
-            sendReply(caller, call, work.run(), 0);
+            caller.answer(call, work.run());
           } catch (IOException | RuntimeException e) {
             caller.fail(call, e);
           }
@@ -467,14 +475,10 @@ final class RaftRequestHandler {
     }
   }
 
-  private void sendReply(InboundConnection caller, long call, MessageLite reply, long term) {
-    try {
-      settings.votes().syncBeforeSend(term);
-    } catch (RuntimeException e) {
-      caller.fail(call, e);
-      return;
-    }
-    caller.answer(call, reply);
+  /** Returns {@code reply} once this node's term, which is at least {@code term}, is durable. */
+  private MessageLite synced(MessageLite reply, long term) {
+    settings.votes().syncBeforeSend(term);
+    return reply;
   }
 
   private RaftServer.Division division() {

@@ -159,6 +159,11 @@ public record TransportSettings(
      */
     void syncBeforeSend(long term);
 
+    /** The same for a message that reports a vote in {@code term}. */
+    default void syncVoteBeforeSend(long term) {
+      syncBeforeSend(term);
+    }
+
     /** Whether {@link #syncBeforeSend} has nothing to do. Does not wait for the disk. */
     default boolean isDurable(long term) {
       return false;

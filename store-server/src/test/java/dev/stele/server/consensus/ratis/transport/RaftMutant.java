@@ -62,8 +62,8 @@ public enum RaftMutant {
   VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 19),
   VOTE_IS_SENT_BEFORE_ITS_SYNC(
       "RaftRequestHandler",
-      "sendReply(caller, call, work.run(), 0);",
-      "caller.answer(call, work.run());",
+      "settings.votes().syncVoteBeforeSend(request.getCandidateTerm());",
+      "",
       "durable vote",
       1),
   APPEND_IS_ACKNOWLEDGED_BEFORE_THE_TERM_IS_SYNCED(

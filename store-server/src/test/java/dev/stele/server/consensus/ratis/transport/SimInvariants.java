@@ -91,6 +91,10 @@ final class SimInvariants {
     }
   }
 
+  void voteNotSaved(SimNode node, Throwable cause) {
+    violated("durable vote: " + node + " stops: " + cause.getMessage());
+  }
+
   void committed(SimNode node, LogEntryProto entry) {
     int index = (int) entry.getIndex();
     if (index == commits.size() && node.isLeader()) {

@@ -58,7 +58,10 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
             SimNode.GROUP.getUuid().toString(),
             "",
             Network.REAL,
-            SimParts.votes(() -> node.saved, () -> node.synced = node.saved),
+            SimParts.votes(
+                () -> node.saved,
+                () -> node.synced = node.saved,
+                (what, cause) -> node.cluster.invariants.voteNotSaved(node, cause)),
             (term, index, atNanos) -> {},
             node.history,
             this,
