@@ -83,13 +83,7 @@ public final class RaftLogChecker {
       }
       return;
     }
-    if (VoteFile.restoreIfEmpty(current, durable)) {
-      LOG.atWarn()
-          .addKeyValue("node", node)
-          .log(
-              "restored the previous term and vote, because the disk was full when the last"
-                  + " ones were saved");
-    }
+    VoteFile.restoreIfEmpty(node, current, durable);
     List<Segment> stale = stale(segments);
     segments = segments.stream().filter(it -> !stale.contains(it)).toList();
     Optional<Installed> copy = Installed.at(raft, durable);
@@ -108,11 +102,7 @@ public final class RaftLogChecker {
     delete(stale, "an earlier copy of the directory");
     Installed.forgetBefore(raft, durable);
     // Comes last, because an old term is also how an incomplete copy of the directory is detected.
-    if (VoteFile.restoreIfOverwritten(current)) {
-      LOG.atWarn()
-          .addKeyValue("node", node)
-          .log("restored the latest term and vote, because earlier ones had overwritten them");
-    }
+    VoteFile.restoreIfOverwritten(node, current);
   }
 
   private List<Segment> fitToCopy(List<Segment> segments, Installed copy) throws IOException {

@@ -13,6 +13,8 @@ import java.util.Optional;
 import java.util.Properties;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The file in which Ratis stores this node's term and vote, and a copy of the latest ones that were
@@ -31,24 +33,28 @@ final class VoteFile {
   private static final String TERM = "term";
   private static final String VOTED_FOR = "votedFor";
 
+  private static final Logger LOG = LoggerFactory.getLogger(VoteFile.class);
+
   private VoteFile() {}
 
-  /** Orders the states of a node in time: by term, and within a term a vote comes last. */
-  static long rank(long term, boolean voted) {
-    return 2 * term + (voted ? 1 : 0);
+  /** Whether {@code one} has a later term than {@code other}, or adds a vote to the same term. */
+  static boolean isLater(RaftStorageMetadata one, RaftStorageMetadata other) {
+    return one.getTerm() == other.getTerm()
+        ? hasVote(one) && !hasVote(other)
+        : one.getTerm() > other.getTerm();
   }
 
-  static long rank(RaftStorageMetadata vote) {
-    return rank(vote.getTerm(), !vote.getVotedFor().toString().isEmpty());
+  private static boolean hasVote(RaftStorageMetadata state) {
+    return !state.getVotedFor().toString().isEmpty();
   }
 
   /**
    * Writes the copy, before {@code vote} is sent to another node. The caller syncs {@code current}
-   * afterwards. Writes nothing if the copy is up to date, so a node can start on a full disk.
+   * afterwards. Needs no disk space if the copy is up to date, as it usually is at startup.
    */
   static void keep(Path current, RaftStorageMetadata vote) throws IOException {
     Path kept = current.resolve(KEPT);
-    if (read(kept).filter(it -> rank(it) >= rank(vote)).isEmpty()) {
+    if (read(kept).filter(it -> it.equals(vote) || isLater(it, vote)).isEmpty()) {
       Path next = current.resolve(KEPT + DurableFiles.UNFINISHED);
       // Up to release 1.1.0, a crash can leave a hard link to Ratis's file under this name.
       DurableFiles.REAL.delete(next);
@@ -58,38 +64,41 @@ final class VoteFile {
   }
 
   /**
-   * If the file is empty, restores it from the copy. Returns whether it did.
+   * If the file is empty, restores it from the copy.
    *
    * @param durable the store's last durable entry
    * @throws DamagedLogException if the term and vote are unknown. An earlier release may have voted
    *     after the copy was written, and a vote is never older than the log
    */
-  static boolean restoreIfEmpty(Path current, LogPosition durable) throws IOException {
-    Path file = current.resolve(NAME);
-    if (Files.size(file) > 0) {
-      return false;
+  static void restoreIfEmpty(String node, Path current, LogPosition durable) throws IOException {
+    if (Files.size(current.resolve(NAME)) > 0) {
+      return;
     }
     Optional<RaftStorageMetadata> kept = read(current.resolve(KEPT));
     if (kept.isEmpty() || kept.get().getTerm() < durable.term()) {
       throw DamagedLogException.in(current, "the file with this node's term and vote is empty");
     }
-    DurableFiles.REAL.replace(file, encode(kept.get()));
-    return true;
+    restore(node, current, kept.get(), "it was empty, as after a write to a full disk");
   }
 
-  /** If the file differs from the copy and is no later, restores it. Returns whether it did. */
-  static boolean restoreIfOverwritten(Path current) throws IOException {
-    Path file = current.resolve(NAME);
-    Optional<RaftStorageMetadata> saved = read(file);
+  /** If the file differs from the copy and is no later, restores it. */
+  static void restoreIfOverwritten(String node, Path current) throws IOException {
+    Optional<RaftStorageMetadata> saved = read(current.resolve(NAME));
     Optional<RaftStorageMetadata> kept = read(current.resolve(KEPT));
-    if (saved.isEmpty()
-        || kept.isEmpty()
-        || kept.equals(saved)
-        || rank(kept.get()) < rank(saved.get())) {
-      return false;
+    if (saved.isPresent()
+        && kept.isPresent()
+        && !kept.equals(saved)
+        && !isLater(saved.get(), kept.get())) {
+      restore(node, current, kept.get(), "an election had overwritten it with " + saved.get());
     }
-    DurableFiles.REAL.replace(file, encode(kept.get()));
-    return true;
+  }
+
+  private static void restore(String node, Path current, RaftStorageMetadata vote, String why)
+      throws IOException {
+    DurableFiles.REAL.replace(current.resolve(NAME), encode(vote));
+    LOG.atWarn()
+        .addKeyValue("node", node)
+        .log("restored the previous term and vote, {}, to {}, because {}", vote, NAME, why);
   }
 
   /** Whether the saved term is below that of {@code entry}, which no node writes. */

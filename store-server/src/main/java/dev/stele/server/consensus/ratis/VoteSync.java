@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.jspecify.annotations.Nullable;
@@ -31,15 +32,11 @@ import org.jspecify.annotations.Nullable;
  * acknowledged entry is lost.
  */
 final class VoteSync {
-  private static final long NOTHING = -1;
-
   private final DurableFiles disk;
   private final FaultPolicy faults;
   private volatile @Nullable Opened opened;
 
-  /** The {@link VoteFile#rank} of the latest durable term and vote; it never decreases. */
-  private volatile long durable = NOTHING;
-
+  private volatile @Nullable RaftStorageMetadata durable;
   private volatile @Nullable StoreFault failed;
 
   /**
@@ -93,16 +90,39 @@ final class VoteSync {
    * The same for a message that reports that this node has reached {@code term}. If Ratis fails to
    * write a term, it uses the term anyway and does not retry the write.
    */
-  void syncBeforeSend(long term) {
-    require(term, /* voted= */ false);
+  synchronized void syncBeforeSend(long term) {
+    Opened storage = usable();
+    try {
+      RaftStorageMetadata last = storage.written().last();
+      RaftStorageMetadata synced = durable;
+      if (synced == null || VoteFile.isLater(last, synced)) {
+        synced = sync(storage, last);
+      }
+      if (synced.getTerm() < term) {
+        throw new IOException("expected term " + term + " on disk, but found " + last);
+      }
+    } catch (IOException e) {
+      throw fatal(e);
+    }
   }
 
-  /** The same for a message that reports a vote in {@code term}. */
-  void syncVoteBeforeSend(long term) {
-    require(term, /* voted= */ true);
+  /**
+   * The same for a granted vote, which Ratis has saved. Its file may have other content by now,
+   * even a vote that was never cast: the election thread reads the term and the vote separately.
+   */
+  synchronized void syncVoteBeforeSend(RaftStorageMetadata vote) {
+    Opened storage = usable();
+    RaftStorageMetadata synced = durable;
+    try {
+      if (synced == null || (synced.getTerm() <= vote.getTerm() && !synced.equals(vote))) {
+        sync(storage, vote);
+      }
+    } catch (IOException e) {
+      throw fatal(e);
+    }
   }
 
-  private void require(long term, boolean voted) {
+  private Opened usable() {
     StoreFault earlier = failed;
     if (earlier != null) {
       throw new StoreFault("cannot sync this node's vote to disk", earlier);
@@ -111,29 +131,18 @@ final class VoteSync {
     if (storage == null) {
       throw new IllegalStateException("the Raft storage is not open yet");
     }
-    try {
-      RaftStorageMetadata last = storage.written().last();
-      if (VoteFile.rank(last) > durable) {
-        sync(storage, last);
-      }
-      if (durable < VoteFile.rank(term, voted)) {
-        String expected = (voted ? "a vote in term " : "term ") + term;
-        throw new IOException("expected " + expected + " on disk, but found " + last);
-      }
-    } catch (IOException e) {
-      throw fatal(e);
-    }
+    return storage;
   }
 
   /** Whether {@link #syncBeforeSend(long)} would return at once. Does not wait for the disk. */
   boolean isDurable(long term) {
     Opened storage = opened;
-    long synced = durable;
-    if (failed != null || storage == null || synced < VoteFile.rank(term, /* voted= */ false)) {
+    RaftStorageMetadata synced = durable;
+    if (failed != null || storage == null || synced == null || synced.getTerm() < term) {
       return false;
     }
     try {
-      return VoteFile.rank(storage.written().last()) <= synced;
+      return !VoteFile.isLater(storage.written().last(), synced);
     } catch (IOException reportedLater) {
       return false;
     }
@@ -152,8 +161,8 @@ final class VoteSync {
       }
 
       @Override
-      public void syncVoteBeforeSend(long term) {
-        VoteSync.this.syncVoteBeforeSend(term);
+      public void syncVoteBeforeSend(long term, RaftPeerId candidate) {
+        VoteSync.this.syncVoteBeforeSend(RaftStorageMetadata.valueOf(term, candidate));
       }
 
       @Override
@@ -168,16 +177,14 @@ final class VoteSync {
     };
   }
 
-  private synchronized void sync(Opened storage, RaftStorageMetadata vote) throws IOException {
-    if (VoteFile.rank(vote) <= durable) {
-      return;
-    }
+  private RaftStorageMetadata sync(Opened storage, RaftStorageMetadata vote) throws IOException {
     storage.keeper().keep(vote);
-    boolean first = durable == NOTHING;
+    boolean first = durable == null;
     for (Path folder : first ? storage.folders() : storage.folders().subList(0, 1)) {
       disk.sync(folder);
     }
-    durable = VoteFile.rank(vote);
+    durable = vote;
+    return vote;
   }
 
   private StoreFault fatal(IOException cause) {

@@ -403,6 +403,7 @@ final class RaftLogCheckerTest {
   @Test
   void lastSentVoteIsRestoredOverAnyEarlierState() throws IOException {
     Path votes = files.current().resolve("raft-meta");
+    keep(7, "n1");
     keep(7, "n2");
     keep(6, "n1");
     for (String late : List.of("6\nvotedFor=n1", "7\nvotedFor=", "7\nvotedFor=n3")) {
@@ -432,7 +433,7 @@ final class RaftLogCheckerTest {
     refused(-1).hasMessageContaining("the file with this node's term and vote is empty");
     // An earlier release has gone on to another term since then.
     keep(1, "n1");
-    assertThatThrownBy(() -> VoteFile.restoreIfEmpty(files.current(), new LogPosition(2, 0)))
+    assertThatThrownBy(() -> VoteFile.restoreIfEmpty("n1", files.current(), new LogPosition(2, 0)))
         .isInstanceOf(DamagedLogException.class);
   }
 

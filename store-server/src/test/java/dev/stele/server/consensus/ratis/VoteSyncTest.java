@@ -141,25 +141,36 @@ final class VoteSyncTest {
     assertThat(faults).hasSize(1);
   }
 
+  /** Ratis's election thread can write any of these at any time, and other messages sync them. */
   @Test
-  void voteThatWasOverwrittenBeforeItsSyncIsNotSent() {
-    VoteSync votes = opened();
-    written = vote(2, "");
-    assertThatThrownBy(() -> votes.syncVoteBeforeSend(2))
-        .isInstanceOf(StoreFault.class)
-        .hasRootCauseMessage("expected a vote in term 2 on disk, but found " + written);
+  void sentVoteIsKeptWhateverOverwritesTheFile() {
+    RaftStorageMetadata sent = vote(3, "n2");
+    List<RaftStorageMetadata> contents = List.of(vote(2, "n1"), vote(3, ""), vote(3, "n1"), sent);
+    for (RaftStorageMetadata first : contents) {
+      for (RaftStorageMetadata atTheVote : contents) {
+        for (RaftStorageMetadata afterIt : contents) {
+          VoteSync votes = opened();
+          written = first;
+          votes.syncBeforeSend();
+          written = atTheVote;
+          votes.syncVoteBeforeSend(sent);
+          written = afterIt;
+          assertThat(votes.isDurable(3)).isTrue();
+          votes.syncBeforeSend(3);
+          assertThat(kept).as("%s, %s, %s", first, atTheVote, afterIt).endsWith(sent);
+        }
+      }
+    }
+    assertThat(faults).isEmpty();
   }
 
   @Test
-  void voteThatWasOverwrittenAfterItsSyncStaysDurable() {
+  void delayedVoteDoesNotReplaceALaterTerm() {
     VoteSync votes = opened();
-    written = vote(3, "n2");
-    votes.syncVoteBeforeSend(3);
-    written = vote(2, "n1");
-    assertThat(votes.isDurable(3)).isTrue();
-    votes.syncVoteBeforeSend(3);
-    assertThat(kept).containsExactly(vote(3, "n2"));
-    assertThat(faults).isEmpty();
+    written = vote(4, "");
+    votes.syncBeforeSend(4);
+    votes.syncVoteBeforeSend(vote(3, "n2"));
+    assertThat(kept).containsExactly(written);
   }
 
   @Test

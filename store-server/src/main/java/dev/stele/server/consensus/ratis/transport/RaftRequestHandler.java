@@ -258,7 +258,8 @@ final class RaftRequestHandler {
     if (request.getPreVote() || !reply.getServerReply().getSuccess()) {
       return synced(reply, 0);
     }
-    settings.votes().syncVoteBeforeSend(request.getCandidateTerm());
+    RaftPeerId candidate = RaftPeerId.valueOf(request.getServerRequest().getRequestorId());
+    settings.votes().syncVoteBeforeSend(request.getCandidateTerm(), candidate);
     return reply;
   }
 

@@ -159,8 +159,8 @@ public record TransportSettings(
      */
     void syncBeforeSend(long term);
 
-    /** The same for a message that reports a vote in {@code term}. */
-    default void syncVoteBeforeSend(long term) {
+    /** The same for a vote that this node has granted and saved. */
+    default void syncVoteBeforeSend(long term, RaftPeerId candidate) {
       syncBeforeSend(term);
     }
 

@@ -62,7 +62,7 @@ public enum RaftMutant {
   VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 19),
   VOTE_IS_SENT_BEFORE_ITS_SYNC(
       "RaftRequestHandler",
-      "settings.votes().syncVoteBeforeSend(request.getCandidateTerm());",
+      "settings.votes().syncVoteBeforeSend(request.getCandidateTerm(), candidate);",
       "",
       "durable vote",
       1),
