@@ -12,6 +12,7 @@ why_not() {
     'stele dev'* | 'stele demo'* | 'stele rehearse'* | 'stele etcd serve'*) echo 'starts a cluster of its own' ;;
     'stele cluster '@(add|promote|remove|replace|rejoin|move|update)*) echo 'needs nodes on other hosts' ;;
     'stele cluster level --raise') echo 'needs a cluster that was upgraded' ;;
+    'stele doctor --before'*) echo 'needs a cluster that has run for the whole period' ;;
     'stele etcd import'*) echo 'needs etcd or its snapshot' ;;
     *s3://*) echo 'needs an S3 server' ;;
     'stele console') echo 'opens a browser' ;;
@@ -71,6 +72,7 @@ prepare() {
     'stele claim next ports/web'*) stele claim pool ports/web --numbers 8000-8999 ;;&
     'stele claim '@(next|takeover|drain|release)*) acquire owner && use 'member/node[78]:[0-9]+' "owner:$STELE_TOKEN" ;;&
     'stele claim '@(takeover|drain|release)*) own "$(cut -d' ' -f4 <<<"$example")" ;;&
+    'stele claim retry thumbnails'*) give_up thumbnails/a.png ;;&
     'stele cert ca'*) rm ca.* ;;&
     'stele cert '@(node|client)*) rm n0.* alice.* ;;&
     'stele auth '@(grant|revoke|can|role delete)*) roles ;;&
@@ -113,6 +115,13 @@ own() {
   epoch=$(stele get "claim/$1" -o json | field epoch)
   [[ $example == *takeover* ]] || stele claim takeover "$1" --epoch $((epoch++)) --lease "owner:$STELE_TOKEN"
   use '--epoch [0-9]+' "--epoch $epoch"
+}
+
+# Leaves an item as a worker does after its last attempt.
+give_up() {
+  acquire owner && own "$1"
+  stele kind set control --type json && stele put "control/failed/$1" "{\"epoch\":$epoch,\"reason\":\"down\"}"
+  stele claim release "$1" --epoch "$epoch" --lease "owner:$STELE_TOKEN" --retire
 }
 
 register() {
@@ -207,6 +216,7 @@ files() {
 facts() {
   stele auth grant admin root --as-node files/server.yaml
   stele claim pool shards --on-loss idle
+  stele claim pool thumbnails --on-loss idle
   stele claim pool vms --on-loss retire
 }
 
