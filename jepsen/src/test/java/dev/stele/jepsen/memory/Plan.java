@@ -78,17 +78,25 @@ enum Plan {
               && (one.behavior != Behavior.NORMAL || !shape.isGenerated());
       case SHORT ->
           one.behavior == Behavior.FULL_POOL || one.behavior == behaviorInShortRun(shape, one);
-      case FORWARDED ->
-          one.endpoint.grpc()
-              && !one.endpoint.rpc().startsWith("stele.peer.")
-              && !one.shape.equals(Encoding.BATCH.toString())
-              && (one.behavior == Behavior.PAUSED_APPLY
-                  || one.behavior == Behavior.FULL_POOL
-                  || (one.behavior == Behavior.SLOW_RESPONSE
-                      && !shape.isGenerated()
-                      && !one.shape.equals(Samples.MIN)));
+      case FORWARDED -> isForwarded(shape, one);
       case BY_METHOD, SELECTED -> true;
     };
+  }
+
+  private static boolean isForwarded(Shape shape, Case one) {
+    boolean isUnreadResponse =
+        one.behavior == Behavior.SLOW_RESPONSE
+            && !shape.isGenerated()
+            && !one.shape.equals(Samples.MIN);
+    if (!one.endpoint.grpc()) {
+      // JSON is a copy, so the leader's bytes must not stay beside it.
+      return isUnreadResponse && !one.http1;
+    }
+    return !one.endpoint.rpc().startsWith("stele.peer.")
+        && !one.shape.equals(Encoding.BATCH.toString())
+        && (one.behavior == Behavior.PAUSED_APPLY
+            || one.behavior == Behavior.FULL_POOL
+            || isUnreadResponse);
   }
 
   private boolean isMixed() {

@@ -219,6 +219,14 @@ public final class Call extends StageClock {
     onCancel.remove(action);
   }
 
+  /**
+   * Called when the handler has finished. Its actions can hold a response outside the budget, and a
+   * slow client keeps this call for much longer.
+   */
+  public synchronized void dropCancelActions() {
+    onCancel.clear();
+  }
+
   /** Called when the caller stops waiting for the response. */
   public void cancel() {
     List<Runnable> actions;

@@ -138,6 +138,7 @@ public abstract class ServedCall
   /** The handler has finished. */
   @Override
   public final void accept(@Nullable CallResult<?> result, @Nullable Throwable thrown) {
+    call.dropCancelActions();
     try (Account held = call.memory()) {
       if (result instanceof CallResult.Given<?> given) {
         Message response = (Message) given.message();
