@@ -16,6 +16,12 @@ final class InFlightEntry {
       new Proposal.NotProposed(
           Reason.OVERLOADED, "earlier requests used up the entry's work budget", Duration.ZERO);
 
+  /** The objects of a command in flight. */
+  private static final long COMMAND_BYTES = 1 << 10;
+
+  /** An element of a transaction has about 6 bytes of tags and lengths, and 100 of objects. */
+  private static final long HEAP_PER_FRAMING_BYTE = 16;
+
   private final List<PendingCommand> commands;
   private final int bytes;
   private final long submittedNanos;
@@ -50,6 +56,13 @@ final class InFlightEntry {
 
   int bytes() {
     return bytes;
+  }
+
+  /** An estimate of the memory of the encoded entry and its commands. Any thread. */
+  long heapBytes() {
+    long payload = commands.stream().mapToLong(it -> it.command().sizeBytes()).sum();
+    long framing = Math.max(0, bytes - payload);
+    return 2L * bytes + HEAP_PER_FRAMING_BYTE * framing + COMMAND_BYTES * size();
   }
 
   /** Until the entry is visible to the sweeper's thread, and then for that thread. */

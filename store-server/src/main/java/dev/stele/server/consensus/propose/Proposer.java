@@ -78,9 +78,6 @@ public final class Proposer implements CommandLog, AutoCloseable {
    */
   public static final int MAX_IN_FLIGHT = 4;
 
-  /** The objects of a command in flight. */
-  private static final long COMMAND_BYTES = 1 << 10;
-
   /** A larger command's message could take much memory in the queue, so it is built again. */
   private static final int PREPARED_MAX_BYTES = 8 << 10;
 
@@ -180,7 +177,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
    * The memory of the entries in flight, as commands and encoded, even if their callers have left.
    */
   public long inFlightBytes() {
-    return inFlight.stream().mapToLong(it -> 2L * it.bytes() + COMMAND_BYTES * it.size()).sum();
+    return inFlight.stream().mapToLong(InFlightEntry::heapBytes).sum();
   }
 
   /** Starts proposing on {@code thread}, which the caller owns. */

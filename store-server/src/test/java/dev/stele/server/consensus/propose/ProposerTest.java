@@ -92,6 +92,17 @@ final class ProposerTest {
   }
 
   @Test
+  void memoryInFlightCoversTheObjectsOfSmallElements() {
+    Txn.Compare compare =
+        new Txn.Compare(Key.of("a/b"), Txn.Compare.Relation.EQUAL, new Txn.Compare.Exists(true));
+    send(new Txn(Collections.nCopies(128, compare), List.of(), List.of(), List.of()));
+    work();
+    assertThat(proposer.inFlightBytes()).isBetween(128 * 100L, 128 * 300L);
+    decide(submitted.get(0));
+    assertThat(proposer.inFlightBytes()).isZero();
+  }
+
+  @Test
   void aTraceContextEntersTheLogOnlyIfAllNodesCanReadItAndItFits() {
     assertThat(loggedTraces(put(1))).containsOnlyKeys(0);
 
