@@ -11,10 +11,12 @@ import dev.stele.server.request.Failure;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("integration")
 final class ServedCallTest {
   private final FakeCall inbound = FakeCall.of();
   private final CompletableFuture<CallResult<PutResponse>> result = new CompletableFuture<>();
