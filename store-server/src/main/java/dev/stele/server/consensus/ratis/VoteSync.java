@@ -107,8 +107,8 @@ final class VoteSync {
   }
 
   /**
-   * The same for a granted vote, which Ratis has saved. Its file may have other content by now,
-   * even a vote that was never cast: the election thread reads the term and the vote separately.
+   * The same for a vote, which Ratis has saved. Its file may have other content by now, even a vote
+   * that was never cast: the election thread reads the term and the vote separately.
    */
   synchronized void syncVoteBeforeSend(RaftStorageMetadata vote) {
     Opened storage = usable();

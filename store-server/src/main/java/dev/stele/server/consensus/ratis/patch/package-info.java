@@ -88,8 +88,8 @@
  * term that another thread is still saving; {@code RaftTransport.requestVote} waits for that write.
  * Also, {@code initElection} can save its term while an append or a vote saves a later one. If the
  * earlier term is written last, Ratis's file loses the later term and its vote. {@code VoteFile}
- * restores those that were sent. If a leader's term was not acknowledged yet, the node stops as for
- * a failed write. Fix: lock {@code RaftServerImpl}.
+ * restores those that were sent. If the later term was only learned, and not sent yet, the node
+ * stops as for a failed write. Fix: lock {@code RaftServerImpl}.
  */
 @NullMarked
 package dev.stele.server.consensus.ratis.patch;

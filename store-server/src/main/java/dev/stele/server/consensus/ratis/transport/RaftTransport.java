@@ -238,7 +238,12 @@ final class RaftTransport implements RaftServerRpc {
     }
     long beganNanos = settings.ticker().nanos();
     long roundNanos = timeouts.map(own -> own.maxRpcTimeoutMs() * 1_000_000L).orElse(0L);
-    settings.votes().syncBeforeSend(request.getCandidateTerm());
+    if (request.getPreVote()) {
+      settings.votes().syncBeforeSend(request.getCandidateTerm());
+    } else {
+      RaftPeerId self = RaftPeerId.valueOf(request.getServerRequest().getRequestorId());
+      settings.votes().syncVoteBeforeSend(request.getCandidateTerm(), self);
+    }
     try {
       return ask(
           request.getServerRequest().getReplyId(),

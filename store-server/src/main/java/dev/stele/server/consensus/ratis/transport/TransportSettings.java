@@ -159,7 +159,7 @@ public record TransportSettings(
      */
     void syncBeforeSend(long term);
 
-    /** The same for a vote that this node has granted and saved. */
+    /** The same for a vote that this node has saved, for itself or another node. */
     default void syncVoteBeforeSend(long term, RaftPeerId candidate) {
       syncBeforeSend(term);
     }

@@ -89,6 +89,7 @@ final class RaftTransportTest {
   private volatile long currentTerm = 1;
 
   private final AtomicInteger votes = new AtomicInteger();
+  private final Queue<String> syncedVotes = new ConcurrentLinkedQueue<>();
   private final List<RaftTransport> open = new ArrayList<>();
   private final List<RawPeer> peers = new ArrayList<>();
   private String at1;
@@ -155,6 +156,18 @@ final class RaftTransportTest {
         .hasCauseInstanceOf(IOException.class)
         .hasMessageContaining("no longer a candidate");
     assertThat(votes).hasValue(0);
+  }
+
+  /** By then, another election thread may have replaced that vote in Ratis's file. */
+  @Test
+  void candidateSyncsItsOwnVoteBeforeItAsksForOthers() throws Exception {
+    RaftTransport n1 = started("n1", "secret", at1);
+    started("n2", "secret", at2);
+
+    n1.requestVote(vote("n1", "n2", 8).toBuilder().setPreVote(true).build());
+    assertThat(syncedVotes).isEmpty();
+    n1.requestVote(vote("n1", "n2", 9));
+    assertThat(syncedVotes).containsExactly("n1 voted for n1 in term 9");
   }
 
   private static boolean isBlockedInTransport(Thread thread) {
@@ -643,6 +656,12 @@ final class RaftTransportTest {
                 if (!durable || term > savedTerm) {
                   throw new IllegalStateException("not durable");
                 }
+              }
+
+              @Override
+              public void syncVoteBeforeSend(long term, RaftPeerId candidate) {
+                syncBeforeSend(term);
+                syncedVotes.add(id + " voted for " + candidate + " in term " + term);
               }
 
               @Override
