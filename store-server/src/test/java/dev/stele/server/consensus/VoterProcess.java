@@ -15,6 +15,7 @@ import dev.stele.server.storage.MapStateStore;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -59,7 +60,7 @@ final class VoterProcess implements AutoCloseable {
       nodes.add(new NodeAddress(args[i], args[i + 1], args[i + 2]));
     }
     String self = nodes.get(0).id();
-    DurableFiles disk = args[1].equals(FORGETFUL) ? folder -> {} : DurableFiles.REAL;
+    DurableFiles disk = args[1].equals(FORGETFUL) ? new NeverSyncs() : DurableFiles.REAL;
     ConsensusNode node =
         ConsensusNode.start(
             ConsensusSettings.of("test", self, nodes, Path.of(args[0])).withLog(8 << 20, 0),
@@ -79,6 +80,17 @@ final class VoterProcess implements AutoCloseable {
     process.destroyForcibly();
     if (!process.waitFor(30, TimeUnit.SECONDS)) {
       throw new AssertionError("the voter can't be killed: " + process.pid());
+    }
+  }
+
+  /** Syncs no file either, because on ext4 that also commits Ratis's earlier rename. */
+  private static final class NeverSyncs implements DurableFiles {
+    @Override
+    public void sync(Path folder) {}
+
+    @Override
+    public void write(Path file, byte[] bytes) throws IOException {
+      Files.write(file, bytes);
     }
   }
 }

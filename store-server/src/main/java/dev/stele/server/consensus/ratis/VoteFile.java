@@ -52,14 +52,14 @@ final class VoteFile {
    * Writes the copy, before {@code vote} is sent to another node. The caller syncs {@code current}
    * afterwards. Needs no disk space if the copy is up to date, as it usually is at startup.
    */
-  static void keep(Path current, RaftStorageMetadata vote) throws IOException {
+  static void keep(DurableFiles disk, Path current, RaftStorageMetadata vote) throws IOException {
     Path kept = current.resolve(KEPT);
     if (read(kept).filter(it -> it.equals(vote) || isLater(it, vote)).isEmpty()) {
       Path next = current.resolve(KEPT + DurableFiles.UNFINISHED);
       // Up to release 1.1.0, a crash can leave a hard link to Ratis's file under this name.
-      DurableFiles.REAL.delete(next);
-      DurableFiles.REAL.write(next, encode(vote));
-      DurableFiles.REAL.rename(next, kept);
+      disk.delete(next);
+      disk.write(next, encode(vote));
+      disk.rename(next, kept);
     }
   }
 

@@ -60,7 +60,7 @@ final class VoteSync {
     Path group = storage.getStorageDir().getRoot().toPath();
     opened(
         storage.getMetadataFile()::getMetadata,
-        vote -> VoteFile.keep(current, vote),
+        vote -> VoteFile.keep(disk, current, vote),
         List.of(current, group, raftDirectory));
   }
 

@@ -4,6 +4,7 @@ package dev.stele.server.consensus.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.ratis.LogFiles.Written;
 import dev.stele.server.consensus.ratis.RaftLogSegment.LogTail;
 import dev.stele.server.port.LogPosition;
@@ -451,7 +452,10 @@ final class RaftLogCheckerTest {
   }
 
   private void keep(long term, String votedFor) throws IOException {
-    VoteFile.keep(files.current(), RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf(votedFor)));
+    VoteFile.keep(
+        DurableFiles.REAL,
+        files.current(),
+        RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf(votedFor)));
   }
 
   /** As Ratis does: under a new name first. */
