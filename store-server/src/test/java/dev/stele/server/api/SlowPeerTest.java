@@ -51,6 +51,8 @@ final class SlowPeerTest {
 
   private final EventLoops loops = new EventLoops("stele-api", 1);
   private volatile boolean hung;
+  private volatile long latencyMillis = 1_200;
+  private volatile String url = URL;
   private Server peer;
   private TestNode node;
   private PeerClient peers;
@@ -72,7 +74,7 @@ final class SlowPeerTest {
                   @Override
                   public void member(
                       EtcdMemberRequest query, StreamObserver<EtcdMemberResponse> to) {
-                    respondLate(to, EtcdMemberResponse.newBuilder().addClientUrls(URL).build());
+                    respondLate(to, EtcdMemberResponse.newBuilder().addClientUrls(url).build());
                   }
                 })
             .build()
@@ -89,7 +91,7 @@ final class SlowPeerTest {
           to.onCompleted();
         };
     if (!hung) {
-      Future<?> unused = loops.timer().schedule(respond, 1_200, TimeUnit.MILLISECONDS);
+      Future<?> unused = loops.timer().schedule(respond, latencyMillis, TimeUnit.MILLISECONDS);
     }
   }
 
@@ -135,6 +137,40 @@ final class SlowPeerTest {
                   .join();
               return !patient.isDone();
             });
+  }
+
+  @Test
+  void theFirstMemberListAfterAPeerChangesItsUrlsHasTheNewOnes() {
+    latencyMillis = 20;
+    await()
+        .atMost(LONG)
+        .until(
+            () -> {
+              EtcdMembers members = membersAfterAnIdleHour();
+              url = "http://renamed:2379";
+              return urls(members, call(LONG)).join();
+            },
+            List.of("http://renamed:2379")::equals);
+  }
+
+  @Test
+  void aPeerThatHangsLaterStaysListedAndDoesNotDelayTheListForLong() {
+    latencyMillis = 20;
+    EtcdMembers members = membersAfterAnIdleHour();
+    hung = true;
+    // The query of the peer ends only after 8 seconds.
+    assertThat(urls(members, call(LONG)))
+        .succeedsWithin(Duration.ofSeconds(6))
+        .isEqualTo(List.of(URL));
+  }
+
+  /** Members that have learned {@link #URL} as the peer's. */
+  private EtcdMembers membersAfterAnIdleHour() {
+    url = URL;
+    EtcdMembers members = members();
+    assertThat(urls(members, call(LONG)).join()).containsExactly(URL);
+    node.nanos.addAndGet(Duration.ofHours(1).toNanos());
+    return members;
   }
 
   private EtcdMembers members() {

@@ -46,6 +46,9 @@ public final class EtcdMembers {
   /** The wait for a peer that has failed before, and for a caller whose timeout is unknown. */
   private static final Duration SHORT_WAIT = Duration.ofSeconds(1);
 
+  /** The wait for a peer whose URLs are known, but may have changed in a restart. */
+  private static final Duration KNOWN_PEER_WAIT = Duration.ofMillis(250);
+
   private final ServerContext context;
   private final PeerClient peers;
   private final EtcdHeaders headers;
@@ -151,7 +154,7 @@ public final class EtcdMembers {
     return context.nodes().stream().filter(node -> !node.id().equals(context.selfId())).toList();
   }
 
-  /** Completes once each peer whose URLs are unknown has responded or timed out. */
+  /** Completes once each peer has responded or timed out. */
   private synchronized CompletableFuture<Void> refreshed() {
     long now = context.ticker().nanos();
     if (refresh == null
@@ -165,9 +168,7 @@ public final class EtcdMembers {
         boolean isKnown = !peerUrls.getOrDefault(node.id(), List.of()).isEmpty();
         CompletableFuture<Void> asked =
             ask(node, now + REFRESH_TIME.toNanos()).thenAccept(response -> {});
-        if (!isKnown) {
-          awaited.add(asked);
-        }
+        awaited.add(isKnown ? peers.atMost(KNOWN_PEER_WAIT, asked) : asked);
       }
       refresh = CompletableFuture.allOf(awaited.toArray(CompletableFuture[]::new));
       refreshNanos = now;
