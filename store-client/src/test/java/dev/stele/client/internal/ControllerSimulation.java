@@ -691,7 +691,9 @@ final class ControllerSimulation implements AutoCloseable {
   private void checkLeader(Instance leader, long written) {
     int remembered = SimulatedParts.remembered(leader.controller);
     // The hopeless key has a place in the queue and a count of failures, and is never reconciled.
-    if (remembered > (hopeless ? 2 : 0)) {
+    // While a retry of it runs, that retry has an entry for its writes too.
+    int retrying = Math.min(1, leader.controller.status().running());
+    if (remembered > (hopeless ? 2 + retrying : 0)) {
       violated("an idle controller keeps " + remembered + " entries for keys");
     }
     List<String> watchers = List.of(leader.id);
