@@ -116,7 +116,6 @@ public final class ApiServer implements AutoCloseable {
             settings, services.runtime, checks, network, context.selfId(), requests.readers());
     etcdHealth = new EtcdHealthPage(context, services.statuses.alarms());
     sites = new HttpSites(requests, readiness, loops, connections, runtime);
-    settings.etcd().ifPresent(own -> services.etcd.get().advertise(own.advertise()));
     PeerMonitor peers = new PeerMonitor(context, services.statuses, requests.disks());
     timer =
         new PeriodicTasks()

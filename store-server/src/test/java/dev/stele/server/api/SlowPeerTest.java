@@ -174,7 +174,7 @@ final class SlowPeerTest {
   }
 
   private EtcdMembers members() {
-    return new EtcdMembers(node.context, peers, new EtcdHeaders(node.context), "");
+    return new EtcdMembers(node.context, peers, new EtcdHeaders(node.context), "", List.of());
   }
 
   private Call call(Duration timeout) {

@@ -91,7 +91,8 @@ public final class EtcdServices {
     headers = new EtcdHeaders(context);
     leader = new EtcdLeader(context, runtime.peers());
     String name = settings.etcd().map(EtcdSettings::name).orElse("");
-    members = new EtcdMembers(context, runtime.peers(), headers, name);
+    List<String> urls = settings.etcd().map(EtcdSettings::advertise).orElse(List.of());
+    members = new EtcdMembers(context, runtime.peers(), headers, name, urls);
     memberChanges = new MemberChanges(requests, leader, headers, members);
     reconciler =
         name.isEmpty()
@@ -125,11 +126,6 @@ public final class EtcdServices {
 
   public EtcdMembers members() {
     return members;
-  }
-
-  /** Sets the URLs at which clients reach this node's etcd listener. */
-  public void advertise(List<String> clientUrls) {
-    members.advertise(clientUrls);
   }
 
   /**

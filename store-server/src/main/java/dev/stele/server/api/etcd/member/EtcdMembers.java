@@ -33,8 +33,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves MemberList: the Raft configuration, and the pending members of {@link MemberFacts}. Each
- * node knows only its own client URLs, so it asks the others for theirs.
+ * Serves MemberList: the Raft configuration, and the pending members of {@link MemberFacts}. It
+ * asks the peers for their client URLs, because the recorded ones may be outdated or missing.
  */
 public final class EtcdMembers {
   /** MemberList needs no credentials, so callers must not determine how often peers are asked. */
@@ -54,24 +54,31 @@ public final class EtcdMembers {
   private final EtcdHeaders headers;
   private final MemberFacts facts;
   private final String ownName;
+  private final List<String> ownUrls;
 
   /**
-   * The last response of each peer: one that is down stays listed with its URLs, as in etcd. Empty
-   * for a peer that has only failed.
+   * The last known URLs of each peer: one that is down stays listed with them, as in etcd. Empty
+   * for a peer that has only failed, and has no recorded URLs.
    */
   private final Map<String, List<String>> peerUrls = new ConcurrentHashMap<>();
 
-  private volatile List<String> ownUrls = List.of();
   private @Nullable CompletableFuture<Void> refresh;
   private long refreshNanos;
   private List<NodeAddress> refreshedNodes = List.of();
 
   /**
    * @param ownName empty unless the node runs under {@code stele etcd serve}
+   * @param ownUrls where clients reach this node's etcd listener
    */
-  public EtcdMembers(ServerContext context, PeerClient peers, EtcdHeaders headers, String ownName) {
+  public EtcdMembers(
+      ServerContext context,
+      PeerClient peers,
+      EtcdHeaders headers,
+      String ownName,
+      List<String> ownUrls) {
     this.facts = new MemberFacts(context);
     this.ownName = ownName;
+    this.ownUrls = List.copyOf(ownUrls);
     this.context = context;
     this.peers = peers;
     this.headers = headers;
@@ -79,10 +86,6 @@ public final class EtcdMembers {
 
   String ownName() {
     return ownName;
-  }
-
-  public void advertise(List<String> urls) {
-    ownUrls = List.copyOf(urls);
   }
 
   /** Serves {@code EtcdPeer.Member}. */
@@ -165,9 +168,9 @@ public final class EtcdMembers {
       peerUrls.keySet().retainAll(others.stream().map(NodeAddress::id).toList());
       List<CompletableFuture<Void>> awaited = new ArrayList<>();
       for (NodeAddress node : others) {
-        boolean isKnown = !peerUrls.getOrDefault(node.id(), List.of()).isEmpty();
         CompletableFuture<Void> asked =
             ask(node, now + REFRESH_TIME.toNanos()).thenAccept(response -> {});
+        boolean isKnown = !peerUrls.getOrDefault(node.id(), List.of()).isEmpty();
         awaited.add(isKnown ? peers.atMost(KNOWN_PEER_WAIT, asked) : asked);
       }
       refresh = CompletableFuture.allOf(awaited.toArray(CompletableFuture[]::new));
@@ -176,10 +179,17 @@ public final class EtcdMembers {
     return refresh;
   }
 
-  /** Asks {@code node}, and remembers its client URLs. Empty if it does not respond. */
+  /**
+   * Asks {@code node}, and remembers its client URLs. Until it responds, the recorded ones count.
+   * Empty if it does not respond.
+   */
   CompletableFuture<Optional<EtcdMemberResponse>> ask(NodeAddress node, long deadlineNanos) {
     if (node.id().equals(context.selfId())) {
       return CompletableFuture.completedFuture(Optional.of(self()));
+    }
+    Member recorded = recorded().get(node.id());
+    if (recorded != null && recorded.getClientURLsCount() > 0) {
+      peerUrls.put(node.id(), recorded.getClientURLsList());
     }
     EtcdMemberRequest request =
         EtcdMemberRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
@@ -206,9 +216,13 @@ public final class EtcdMembers {
     return MemberListResponse.newBuilder().setHeader(headers.at(0)).addAllMembers(known()).build();
   }
 
+  private Map<String, Member> recorded() {
+    return ownName.isEmpty() ? Map.of() : facts.read();
+  }
+
   /** The members, without asking any peer. */
   List<Member> known() {
-    Map<String, Member> recorded = ownName.isEmpty() ? Map.of() : facts.read();
+    Map<String, Member> recorded = recorded();
     List<NodeAddress> learners = context.membership().members().learners();
     return Stream.concat(
             context.nodes().stream()

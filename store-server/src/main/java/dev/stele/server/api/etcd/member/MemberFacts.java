@@ -33,11 +33,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What etcd's member list has beyond the Raft configuration, as one fact for each node id. Its body
- * is a {@link Member}. The name is empty until the node has started.
+ * is a {@link Member}. The name and the client URLs are empty until the node has started.
  *
  * <p>A pending member has one peer URL. Any other has two, of which only the schemes count: the one
  * that is listed, and the one with which it was last seen running. So a MemberUpdate holds until
- * the member restarts with another scheme. Releases up to 1.1.0 record neither.
+ * the member restarts with another scheme. Releases up to 1.1.0 record neither, and no client URLs.
  */
 final class MemberFacts {
   private static final KeyRange ALL = KeyRange.prefix(Bytes.utf8(EtcdKeys.MEMBER_PREFIX));

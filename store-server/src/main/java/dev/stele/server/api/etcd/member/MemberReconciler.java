@@ -31,16 +31,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes the Raft configuration and the {@link MemberFacts} agree: it adds a pending member once
- * that runs, records the names and schemes of started members, and deletes the facts of removed
- * ones. Only the leader writes, and it keeps no state, so the next leader continues. Every node
- * follows the schemes.
+ * that runs, records the names, schemes and client URLs of started members, and deletes the facts
+ * of removed ones. Only the leader writes, and it keeps no state, so the next leader continues.
+ * Every node follows the schemes.
  */
 public final class MemberReconciler {
   private static final Logger LOG = LoggerFactory.getLogger(MemberReconciler.class);
   private static final Duration INTERVAL = Duration.ofMillis(500);
   private static final Duration STEP_TIMEOUT = Duration.ofSeconds(5);
 
-  /** How often the leader checks whether a member has restarted with another scheme. */
+  /** How often the leader checks whether a member has restarted with other URLs. */
   private static final int ROUNDS_PER_POLL = 4;
 
   private final ServerContext context;
@@ -180,7 +180,7 @@ public final class MemberReconciler {
             });
   }
 
-  /** Asks {@code node} for its name and scheme, and writes its fact if that changes it. */
+  /** Asks {@code node} for its name and URLs, and writes its fact if that changes it. */
   private CompletableFuture<?> record(NodeAddress node, boolean isLearner) {
     return members
         .ask(node, deadline())
@@ -201,6 +201,11 @@ public final class MemberReconciler {
                         .addAllPeerURLs(before.getPeerURLsList())
                         .build();
               }
+              member =
+                  member.toBuilder()
+                      .clearClientURLs()
+                      .addAllClientURLs(response.get().getClientUrlsList())
+                      .build();
               EtcdPeerTls tls = response.get().getPeerTls();
               if (tls != EtcdPeerTls.ETCD_PEER_TLS_UNSPECIFIED) {
                 boolean isHttps = tls == EtcdPeerTls.ETCD_PEER_TLS_REQUIRE;
