@@ -19,6 +19,9 @@ import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.api.etcd.EtcdHeaders;
 import dev.stele.server.api.etcd.member.EtcdMembers;
 import dev.stele.server.core.auth.Share;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
@@ -162,6 +165,32 @@ final class SlowPeerTest {
     assertThat(urls(members, call(LONG)))
         .succeedsWithin(Duration.ofSeconds(6))
         .isEqualTo(List.of(URL));
+  }
+
+  @Test
+  void aHungPeerKeepsTheUrlsOfItsResponseUntilItsFactChanges() {
+    latencyMillis = 20;
+    for (int level = 2; level <= FeatureLevels.ETCD_MEMBERS; level++) {
+      node.decide(new RaiseFeatureLevel(level));
+    }
+    recordUrl("http://older:2379");
+    EtcdMembers members =
+        new EtcdMembers(node.context, peers, new EtcdHeaders(node.context), "served", List.of());
+    await().atMost(LONG).until(() -> urls(members, call(LONG)).join(), List.of(URL)::equals);
+
+    hung = true;
+    node.nanos.addAndGet(Duration.ofHours(1).toNanos());
+    assertThat(urls(members, call(LONG)).join()).containsExactly(URL);
+
+    recordUrl("http://newer:2379");
+    node.nanos.addAndGet(Duration.ofHours(1).toNanos());
+    assertThat(urls(members, call(LONG)).join()).containsExactly("http://newer:2379");
+  }
+
+  private void recordUrl(String clientUrl) {
+    Member member = Member.newBuilder().setName("n2").addClientURLs(clientUrl).build();
+    node.facts()
+        .put(Requests.put(EtcdKeys.MEMBER_PREFIX + "n2").setBody(member.toByteString()).build());
   }
 
   /** Members that have learned {@link #URL} as the peer's. */

@@ -62,6 +62,9 @@ public final class EtcdMembers {
    */
   private final Map<String, List<String>> peerUrls = new ConcurrentHashMap<>();
 
+  /** The URLs in each peer's fact when it was last read. A response since then is newer. */
+  private final Map<String, List<String>> recordedUrls = new ConcurrentHashMap<>();
+
   private @Nullable CompletableFuture<Void> refresh;
   private long refreshNanos;
   private List<NodeAddress> refreshedNodes = List.of();
@@ -165,7 +168,9 @@ public final class EtcdMembers {
         || !refreshedNodes.equals(context.nodes())) {
       refreshedNodes = context.nodes();
       List<NodeAddress> others = others();
-      peerUrls.keySet().retainAll(others.stream().map(NodeAddress::id).toList());
+      List<String> ids = others.stream().map(NodeAddress::id).toList();
+      peerUrls.keySet().retainAll(ids);
+      recordedUrls.keySet().retainAll(ids);
       List<CompletableFuture<Void>> awaited = new ArrayList<>();
       for (NodeAddress node : others) {
         CompletableFuture<Void> asked =
@@ -179,17 +184,15 @@ public final class EtcdMembers {
     return refresh;
   }
 
-  /**
-   * Asks {@code node}, and remembers its client URLs. Until it responds, the recorded ones count.
-   * Empty if it does not respond.
-   */
+  /** Asks {@code node}, and remembers its client URLs. Empty if it does not respond. */
   CompletableFuture<Optional<EtcdMemberResponse>> ask(NodeAddress node, long deadlineNanos) {
     if (node.id().equals(context.selfId())) {
       return CompletableFuture.completedFuture(Optional.of(self()));
     }
-    Member recorded = recorded().get(node.id());
-    if (recorded != null && recorded.getClientURLsCount() > 0) {
-      peerUrls.put(node.id(), recorded.getClientURLsList());
+    List<String> urls =
+        recorded().getOrDefault(node.id(), Member.getDefaultInstance()).getClientURLsList();
+    if (!urls.isEmpty() && !urls.equals(recordedUrls.put(node.id(), urls))) {
+      peerUrls.put(node.id(), urls);
     }
     EtcdMemberRequest request =
         EtcdMemberRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
