@@ -147,6 +147,8 @@ final class SimulatedLeader {
                       .setHeader(header(leader))
                       .setTtlMillis(outcome.getRenewedTtlMillis())
                       .build());
+            } else if (outcome.hasNotConfirmed()) {
+              reply.refuse(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
             } else {
               reply.refuse(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED));
             }
