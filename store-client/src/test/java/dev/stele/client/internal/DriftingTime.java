@@ -4,6 +4,7 @@ package dev.stele.client.internal;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /** The clock of one process over simulated time. It runs fast or slow, and its timers fire late. */
 final class DriftingTime implements Scheduler {
@@ -13,6 +14,7 @@ final class DriftingTime implements Scheduler {
   private final Random random;
   private final double rate;
   private final long originNanos;
+  private final BooleanSupplier pauses;
   private boolean closed;
 
   /**
@@ -20,12 +22,15 @@ final class DriftingTime implements Scheduler {
    *
    * @param ppm how much faster than simulated time; negative: slower
    * @param originNanos what it shows at the beginning
+   * @param pauses whether the process may pause for seconds
    */
-  DriftingTime(SimulatedTime time, Random random, double ppm, long originNanos) {
+  DriftingTime(
+      SimulatedTime time, Random random, double ppm, long originNanos, BooleanSupplier pauses) {
     this.time = time;
     this.random = random;
     this.rate = 1 + ppm / MILLION;
     this.originNanos = originNanos;
+    this.pauses = pauses;
   }
 
   @Override
@@ -46,7 +51,7 @@ final class DriftingTime implements Scheduler {
   @Override
   public void schedule(long delayNanos, Runnable task) {
     long lateNanos = TimeUnit.MICROSECONDS.toNanos(random.nextInt(2_000));
-    if (random.nextInt(200) == 0) {
+    if (random.nextInt(200) == 0 && pauses.getAsBoolean()) {
       // A pause of the whole process, as far as a timer can tell.
       lateNanos = TimeUnit.MILLISECONDS.toNanos(random.nextInt(3_000));
     }

@@ -32,6 +32,7 @@ final class LeaseSimulation {
   private final List<LeaseHandle> handles = new ArrayList<>();
   private final List<LeaseHandle> lost = new ArrayList<>();
   private final List<String> violations = new ArrayList<>();
+  private boolean pauses = true;
   private long losses;
   private long renewed;
 
@@ -58,7 +59,7 @@ final class LeaseSimulation {
   private StoreClient client(double ppm, SimulatedLeaseCall.Faults faults) {
     List<String> endpoints = List.of("a:1", "b:1", "c:1");
     DriftingTime clock =
-        new DriftingTime(time, new Random(random.nextLong()), ppm, random.nextLong());
+        new DriftingTime(time, new Random(random.nextLong()), ppm, random.nextLong(), () -> pauses);
     return new DefaultStoreClient(
         new ClientSettings(
             endpoints,
@@ -170,6 +171,8 @@ final class LeaseSimulation {
    */
   Duration takeOver(Duration ttl, int silentWaiters, boolean holderReleases) {
     faults.on = false;
+    // A paused holder goes silent before its waiters do, and a paused waiter is not live.
+    pauses = false;
     SimulatedLeaseCall.Faults zone = new SimulatedLeaseCall.Faults();
     zone.on = false;
     LeaseOptions options = LeaseOptions.ttl(ttl).waitingUpTo(Duration.ofHours(1));
