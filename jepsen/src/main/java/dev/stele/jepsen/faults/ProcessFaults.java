@@ -202,11 +202,15 @@ final class ProcessFaults {
 
     @Override
     public Injection inject(FaultContext context, SplittableRandom random) throws IOException {
-      Injection first = FIRST.get(random.nextInt(FIRST.size())).inject(context, random);
+      ServerNode leader = context.leader();
+      Fault fault = FIRST.get(random.nextInt(FIRST.size()));
+      Injection first = fault.inject(context, random);
       LockSupport.parkNanos(ALONE_NANOS);
       Evidence ofFirst = first.evidence();
       Injection second = SECOND.get(random.nextInt(SECOND.size())).inject(context, random);
       return new Injection() {
+        private boolean isFirstHealed;
+
         @Override
         public String says() {
           return first.says() + "; " + second.says();
@@ -215,16 +219,30 @@ final class ProcessFaults {
         @Override
         public Evidence evidence() throws IOException {
           Evidence ofSecond = second.evidence();
+          if (!ofSecond.effective() && fault instanceof SlowLink && isRunning(leader)) {
+            // The second fault hit a new leader, so the quorum needs the link that the clients
+            // saturate. G14 applies again once that link is restored.
+            first.heal();
+            isFirstHealed = true;
+            Evidence later = second.evidence();
+            ofSecond = new Evidence(later.effective(), "with the link restored, " + later.says());
+          }
           return new Evidence(
               ofFirst.effective() && ofSecond.effective(), ofFirst.says() + "; " + ofSecond.says());
         }
 
         @Override
         public void heal() throws IOException {
-          first.heal();
+          if (!isFirstHealed) {
+            first.heal();
+          }
           second.heal();
         }
       };
+    }
+
+    private static boolean isRunning(ServerNode node) throws IOException {
+      return node.isAlive() && !node.isStopped();
     }
   }
 }
