@@ -98,12 +98,21 @@ final class LauncherTest {
   }
 
   /** The launcher's thresholds would keep every method interpreted. */
-  @Test
-  void tierOptionOfTheUserReplacesTheDirectives() throws Exception {
+  @ParameterizedTest
+  @CsvSource({
+    "STELE_JAVA_OPTS, -XX:TieredStopAtLevel=1, true",
+    "JAVA_TOOL_OPTIONS, -XX:TieredStopAtLevel=1, true",
+    "JDK_JAVA_OPTIONS, -Xss1m -XX:-TieredCompilation, true",
+    "_JAVA_OPTIONS, -XX:TieredStopAtLevel=3, true",
+    "JAVA_TOOL_OPTIONS, -XX:+TieredCompilation -XX:TieredStopAtLevel=4, false"
+  })
+  void tierOptionOfTheUserReplacesTheDirectives(String variable, String options, boolean replaces)
+      throws Exception {
     installDirectives();
-    variables.put("STELE_JAVA_OPTS", "-XX:TieredStopAtLevel=1");
+    variables.put(variable, options);
 
-    assertThat(flags("server")).noneMatch(flag -> flag.startsWith("-XX:Tier3"));
+    assertThat(flags("server").stream().noneMatch(flag -> flag.startsWith("-XX:Tier3")))
+        .isEqualTo(replaces);
   }
 
   @Test
