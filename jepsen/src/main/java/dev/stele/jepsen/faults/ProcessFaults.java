@@ -219,7 +219,10 @@ final class ProcessFaults {
         @Override
         public Evidence evidence() throws IOException {
           Evidence ofSecond = second.evidence();
-          if (!ofSecond.effective() && fault instanceof SlowLink && isRunning(leader)) {
+          if (!ofSecond.effective()
+              && fault instanceof SlowLink
+              && context.cluster().nodes().size() <= 3
+              && isRunning(leader)) {
             // The second fault hit a new leader, so the quorum needs the link that the clients
             // saturate. G14 applies again once that link is restored.
             first.heal();
