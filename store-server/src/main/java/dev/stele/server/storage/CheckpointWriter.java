@@ -25,6 +25,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.rocksdb.BlockBasedTableConfig;
+import org.rocksdb.BloomFilter;
 import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ColumnFamilyOptions;
@@ -244,8 +246,12 @@ final class CheckpointWriter implements Checkpoints {
 
     private static MetaCodec.Standing read(Path copy, boolean verify) throws IOException {
       List<ColumnFamilyHandle> handles = new ArrayList<>();
+      // Without a filter policy, RocksDB would not read the filter's partitions.
       try (DBOptions options = new DBOptions().setParanoidChecks(true).setMaxOpenFiles(OPEN_FILES);
-          ColumnFamilyOptions family = new ColumnFamilyOptions();
+          BloomFilter filter = new BloomFilter();
+          ColumnFamilyOptions family =
+              new ColumnFamilyOptions()
+                  .setTableFormatConfig(new BlockBasedTableConfig().setFilterPolicy(filter));
           RocksDB rocks =
               RocksDB.openReadOnly(options, copy.toString(), families(family), handles)) {
         byte[] row = metaRow(rocks, handles, verify);

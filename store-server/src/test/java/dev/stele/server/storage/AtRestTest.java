@@ -4,6 +4,7 @@ package dev.stele.server.storage;
 import static dev.stele.server.storage.Writer.delete;
 import static dev.stele.server.storage.Writer.put;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Txn;
@@ -30,8 +31,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfEnvironmentVariable;
-import org.junit.jupiter.api.condition.DisabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Which damage is found in the files and rows of a store. */
@@ -75,10 +74,6 @@ final class AtRestTest {
   }
 
   @Test
-  @DisabledOnOs(
-      value = OS.WINDOWS,
-      disabledReason =
-          "the files have another order there, so a flip hits a filter partition, which RocksDB does not verify")
   void flippedByteInAnyFileIsDetectedDespiteCache() throws Exception {
     Random random = new Random(8);
     try (RocksStateStore store = open()) {
@@ -96,6 +91,36 @@ final class AtRestTest {
         flip(file, at);
       }
       assertThat(store.atRest().damage(AT_ONCE)).isEmpty();
+    }
+  }
+
+  /**
+   * The end of a file has its filter, which RocksDB skips unless the reader has a filter policy.
+   */
+  @Test
+  void flippedByteInMetadataIsDetectedInStoreAndSnapshot() throws Exception {
+    try (RocksStateStore store = open()) {
+      filled(store);
+      Path copy = Files.createDirectory(directory.resolve("copy"));
+      try (Stream<Path> all = Files.list(directory.resolve("db-1"))) {
+        for (Path file : all.filter(it -> !it.endsWith("LOCK")).toList()) {
+          Files.copy(file, copy.resolve(file.getFileName()));
+        }
+      }
+      for (Path file : files()) {
+        Path copied = copy.resolve(file.getFileName());
+        for (long at = Math.max(0, Files.size(file) - 4_000); at < Files.size(file); at += 100) {
+          flip(file, at);
+          flip(copied, at);
+          assertThat(store.atRest().damage(AT_ONCE)).as("%s at %d", file, at).isPresent();
+          assertThatIOException()
+              .as("%s at %d", copied, at)
+              .isThrownBy(() -> CheckpointWriter.CopiedState.verified(copy));
+          flip(file, at);
+          flip(copied, at);
+        }
+      }
+      assertThat(CheckpointWriter.CopiedState.verified(copy)).isNotNull();
     }
   }
 

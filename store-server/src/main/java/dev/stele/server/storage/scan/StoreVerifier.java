@@ -23,6 +23,8 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.rocksdb.BlockBasedTableConfig;
+import org.rocksdb.BloomFilter;
 import org.rocksdb.Options;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
@@ -230,7 +232,12 @@ public final class StoreVerifier {
     }
 
     private static void read(DataFile file, boolean pastCache) throws RocksDBException {
-      try (Options options = new Options().setUseDirectReads(pastCache);
+      // Without a filter policy, RocksDB would not read the filter's partitions.
+      try (BloomFilter filter = new BloomFilter();
+          Options options =
+              new Options()
+                  .setUseDirectReads(pastCache)
+                  .setTableFormatConfig(new BlockBasedTableConfig().setFilterPolicy(filter));
           SstFileReader reader = new SstFileReader(options)) {
         reader.open(file.path().toString());
         reader.verifyChecksum();
