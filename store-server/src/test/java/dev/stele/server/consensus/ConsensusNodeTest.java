@@ -58,6 +58,21 @@ final class ConsensusNodeTest {
     }
   }
 
+  /** Ratis saves the first peers, and refuses other ones at the next start. */
+  @Test
+  void nodeListCanBeCorrectedUntilTheClusterHasFormed() throws Exception {
+    try (TestCluster mistaken = new TestCluster.Plan(directory).nodes(5).build()) {
+      mistaken.node("n1").start();
+    }
+
+    try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
+      cluster.write(KEY, "blue");
+      cluster.awaitEqualStates();
+
+      assertThat(cluster.node("n1").body(KEY)).contains("blue");
+    }
+  }
+
   @Test
   void followersWaitLongerForAnOverloadedLeaderAndThenReplaceIt() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {

@@ -92,6 +92,14 @@ public final class RaftDirectory {
   }
 
   /**
+   * Removes the peers that Ratis saved at the last start. It would refuse different ones, but they
+   * may change until the log has a configuration: a founder can become a newcomer, for example.
+   */
+  static void forgetFirstPeers(Path raft, String group) throws IOException {
+    Files.deleteIfExists(raft.resolve(group).resolve("current/raft-meta.bootstrap"));
+  }
+
+  /**
    * Removes the data of all groups but {@code group} from a node that was never added to a cluster:
    * it has not voted in any of them.
    */
@@ -177,7 +185,7 @@ public final class RaftDirectory {
           }
         }
       }
-      return notes;
+      return List.copyOf(notes);
     }
   }
 

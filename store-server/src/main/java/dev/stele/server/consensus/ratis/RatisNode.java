@@ -286,6 +286,7 @@ public final class RatisNode {
     try {
       String group = groupId.getUuid().toString();
       new RaftLogChecker(settings.selfId(), settings.raftDirectory(), group, store.durable()).run();
+      RaftDirectory.forgetFirstPeers(settings.raftDirectory(), group);
       stateMachine.afterApply(new AppliedEntryEvictor(division));
       server.start();
       long index = division.getRaftConf().getLogEntryIndex();
