@@ -132,7 +132,7 @@ export async function* watch(prefixes, fromRevision, signal) {
       own.signal.aborted ? interrupted() : Promise.reject(asFailure(thrown)),
     );
     const reader = (response.body ?? unreachable()).pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = ""; ; ) {
+    for (let rest = ""; ;) {
       const chunk = await reader.read().catch(interrupted);
       if (chunk.done) interrupted();
       clearTimeout(timer);
