@@ -56,6 +56,7 @@
   </modules>
 
   <properties>
+    <!-- The build needs JDK 25. Its jars run on Java 17, because applications on that version embed them. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
@@ -78,6 +79,8 @@
     <tests.method-order>org.junit.jupiter.api.MethodOrderer$MethodName</tests.method-order>
     <!-- .ci/run adds the files that have already passed. -->
     <errorprone.left-out>target/generated-</errorprone.left-out>
+    <!-- Error Prone added or widened these checks after most sources were written. .ci/run applies them to changed files. -->
+    <errorprone.newer-checks>-Xep:AnnotateFormatMethod:OFF -Xep:AvoidValueSetter:OFF -Xep:BoxingComparator:OFF -Xep:DistinctVarargsChecker:OFF -Xep:ExposedPrivateType:OFF -Xep:InlineFormatString:OFF -Xep:JdkObsolete:OFF -Xep:JUnitMethodInvoked:OFF -Xep:ListRemoveAmbiguous:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:NotJavadoc:OFF -Xep:RecordComponentOverride:OFF -Xep:ReferenceEquality:OFF -Xep:UndefinedEquals:OFF</errorprone.newer-checks>
     <!-- A regex for a module's packages that predate NullAway, without "dev.stele.". Never add one. -->
     <nullaway.exempt>none</nullaway.exempt>
     <!--
@@ -183,34 +186,30 @@
     <older-slf4j.version>1.7.36</older-slf4j.version>
 
     <!-- What builds -->
-    <!-- Newer executables do not resolve; this one's output compiles against the runtime above. -->
-    <protoc-gen-grpc-java.version>1.83.0</protoc-gen-grpc-java.version>
-    <!-- 5.x needs Maven 3.9.6. -->
-    <protobuf-maven-plugin.version>3.10.3</protobuf-maven-plugin.version>
-    <!-- 2.43 and later need Java 21. -->
-    <errorprone.version>2.42.0</errorprone.version>
-    <nullaway.version>0.12.10</nullaway.version>
-    <spotless-maven-plugin.version>3.11.0</spotless-maven-plugin.version>
-    <!-- The newest that runs on 17. -->
-    <google-java-format.version>1.28.0</google-java-format.version>
+    <protobuf-maven-plugin.version>5.1.14</protobuf-maven-plugin.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <nullaway.version>0.14.4</nullaway.version>
+    <spotless-maven-plugin.version>3.12.0</spotless-maven-plugin.version>
+    <!-- Spotless fails with 1.37, and 2.x would reformat a fifth of the sources. -->
+    <google-java-format.version>1.36.1</google-java-format.version>
     <maven-clean-plugin.version>3.5.0</maven-clean-plugin.version>
     <maven-resources-plugin.version>3.5.0</maven-resources-plugin.version>
     <maven-compiler-plugin.version>3.16.0</maven-compiler-plugin.version>
-    <!-- Later ones need Maven 3.9.6. -->
-    <plexus-compiler.version>2.13.0</plexus-compiler.version>
-    <ecj.version>3.46.0</ecj.version>
-    <maven-surefire-plugin.version>3.6.1</maven-surefire-plugin.version>
+    <!-- The one that the compiler plugin is built with. -->
+    <plexus-compiler.version>2.17.0</plexus-compiler.version>
+    <ecj.version>3.47.0</ecj.version>
+    <maven-surefire-plugin.version>3.7.0</maven-surefire-plugin.version>
     <maven-jar-plugin.version>3.5.1</maven-jar-plugin.version>
     <maven-install-plugin.version>3.2.0</maven-install-plugin.version>
     <maven-deploy-plugin.version>3.2.0</maven-deploy-plugin.version>
     <maven-shade-plugin.version>3.6.2</maven-shade-plugin.version>
     <maven-site-plugin.version>3.22.0</maven-site-plugin.version>
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
-    <maven-enforcer-plugin.version>3.7.0</maven-enforcer-plugin.version>
-    <exec-maven-plugin.version>3.6.4</exec-maven-plugin.version>
+    <maven-enforcer-plugin.version>3.8.0</maven-enforcer-plugin.version>
+    <exec-maven-plugin.version>3.8.1</exec-maven-plugin.version>
     <maven-antrun-plugin.version>3.2.0</maven-antrun-plugin.version>
     <maven-assembly-plugin.version>3.8.0</maven-assembly-plugin.version>
-    <maven-source-plugin.version>3.4.0</maven-source-plugin.version>
+    <maven-source-plugin.version>3.5.0</maven-source-plugin.version>
     <maven-javadoc-plugin.version>3.12.0</maven-javadoc-plugin.version>
     <cyclonedx-maven-plugin.version>2.9.3</cyclonedx-maven-plugin.version>
     <jdeb.version>1.15</jdeb.version>
@@ -785,15 +784,15 @@
           <artifactId>protobuf-maven-plugin</artifactId>
           <version>${protobuf-maven-plugin.version}</version>
           <configuration>
-            <protocVersion>${protobuf.version}</protocVersion>
-            <binaryMavenPlugins>
-              <binaryMavenPlugin>
+            <protoc>${protobuf.version}</protoc>
+            <plugins>
+              <plugin kind="binary-maven">
                 <groupId>io.grpc</groupId>
                 <artifactId>protoc-gen-grpc-java</artifactId>
-                <version>${protoc-gen-grpc-java.version}</version>
+                <version>${grpc.version}</version>
                 <options>@generated=omit</options>
-              </binaryMavenPlugin>
-            </binaryMavenPlugins>
+              </plugin>
+            </plugins>
           </configuration>
         </plugin>
         <plugin>
@@ -821,6 +820,28 @@
       </plugins>
     </pluginManagement>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>toolchain</id>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>[25,)</version>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>[3.10,)</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
@@ -872,7 +893,7 @@
     </profile>
     <!--
       -Dtests.second-java=JDK/bin/java runs only the tests that depend most on the runtime, those of the client and of
-      TLS, with that JVM. The long run builds on 17 and names 25, the runtime that the archives ship.
+      TLS, with that JVM. The long run names 17, the oldest supported runtime.
     -->
     <profile>
       <id>second-java</id>
@@ -1055,12 +1076,10 @@
                 </goals>
                 <configuration>
                   <rules>
-                    <requireJavaVersion>
-                      <version>[17,)</version>
-                    </requireJavaVersion>
-                    <requireMavenVersion>
-                      <version>[3.8.7,)</version>
-                    </requireMavenVersion>
+                    <enforceBytecodeVersion>
+                      <maxJdkVersion>${maven.compiler.release}</maxJdkVersion>
+                      <ignoredScopes>test</ignoredScopes>
+                    </enforceBytecodeVersion>
                     <requireUpperBoundDeps/>
                     <banDuplicatePomDependencyVersions/>
                     <requirePluginVersions>
@@ -1082,7 +1101,7 @@
           Javadoc may begin with its subject: MissingSummary would force boilerplate. DefaultLocale is off by default:
           numbers would be written in the digits of the machine's language.
         -->
-        <errorprone.options>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</errorprone.options>
+        <errorprone.options>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN ${errorprone.newer-checks}</errorprone.options>
         <!-- The exemption ends in a class name, so that it does not extend to new subpackages. -->
         <nullaway.options>-XepOpt:NullAway:AnnotatedPackages=dev.stele -XepOpt:NullAway:UnannotatedSubPackages=dev.stele.proto,dev.stele.(${nullaway.exempt}).[A-Z]\w* -XepOpt:NullAway:AcknowledgeRestrictiveAnnotations=true</nullaway.options>
       </properties>
@@ -1133,20 +1152,6 @@
           </plugins>
         </pluginManagement>
       </build>
-    </profile>
-    <!--
-      The formatter that runs on 17 does not run on 25, and the one that does lays some code out differently. So 17 judges;
-      on 25 spotless:apply still helps.
-    -->
-    <profile>
-      <id>newer-jdk</id>
-      <activation>
-        <jdk>[25,)</jdk>
-      </activation>
-      <properties>
-        <google-java-format.version>1.35.0</google-java-format.version>
-        <spotless.check.skip>true</spotless.check.skip>
-      </properties>
     </profile>
     <profile>
       <id>fast</id>

@@ -54,7 +54,7 @@ exit /b 2
 echo stele: "%_stele_java%" is not Java 17 or newer. Install a JDK, and set JAVA_HOME to it. 1>&2
 exit /b 2
 :build_failed
-echo stele: the build failed. It needs a JDK, and Maven 3.8.7 or newer on the PATH. 1>&2
+echo stele: the build failed. It needs JDK 25 or newer, and Maven 3.10 or newer on the PATH. 1>&2
 exit /b 2
 :not_built
 echo stele: Stele is not built: "%_stele_lib%" has no stele-cli jar. In a source tree, run "mvn -Dfast package". 1>&2

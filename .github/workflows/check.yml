@@ -44,7 +44,7 @@ jobs:
       options: --privileged --init --volume /dev:/dev
     steps:
       - name: Install what the actions need
-        run: apt-get update -q && apt-get install -qy --no-install-recommends bzip2 ca-certificates curl git
+        run: apt-get update -q && apt-get install -qy --no-install-recommends bzip2 ca-certificates curl git libatomic1
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
@@ -60,11 +60,16 @@ jobs:
           # The lint job ends first, and would save a cache without the libraries.
           key: maven-${{ matrix.part == 'lint' && 'lint' || 'build' }}-${{ hashFiles('**/pom.xml') }}
           restore-keys: maven-build-
-      - name: Install JDK 25
-        if: github.event_name == 'schedule'
-        run: |
-          micromamba create -qy -p /opt/jdk25 -c conda-forge openjdk=25
-          echo JAVA25_HOME=/opt/jdk25/lib/jvm >>"$GITHUB_ENV"
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - name: Run the check
         run: |
           git config --global --add safe.directory "$PWD"
@@ -94,8 +99,11 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           cache: maven
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - run: PATH=/bin:/usr/bin:$PATH ./stele demo
       - run: mvn -B -ntp verify
       - name: Test the launchers
@@ -115,8 +123,11 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           cache: maven
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - run: .\stele.cmd demo
       - run: mvn -B -ntp -Dfast install
       - run: .ci/platforms native
@@ -133,8 +144,11 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           cache: maven
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - run: ./stele demo
       - run: mvn -B -ntp verify
       - run: .ci/platforms native

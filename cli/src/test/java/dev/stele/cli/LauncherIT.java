@@ -117,7 +117,6 @@ final class LauncherIT {
 
   @Test
   void aRebuiltTreeDoesNotUseItsOldCache() throws Exception {
-    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
     makeTree("tree");
     assertThat(run("tree/stele", "C", "dev")).contains("-XX:SharedArchiveFile=");
     editAfterTheBuild("class A { int b; }");
@@ -212,12 +211,26 @@ final class LauncherIT {
   }
 
   @Test
+  void olderJdkRunsATreeButDoesNotBuildIt() throws Exception {
+    makeTree("tree");
+    run("tree/stele", "C", "get");
+    write("jdk/release", "JAVA_VERSION=\"17.0.1\"\n");
+    run("tree/stele", "C", "get");
+
+    editAfterTheBuild("class A { int b; }");
+
+    assertThat(start("tree/stele", "C", "get").waitFor()).isEqualTo(ExitCode.USAGE);
+    assertThat(said()).contains("Java 17.0.1", "needs JDK 25");
+    assertThat(builds()).hasSize(1);
+  }
+
+  @Test
   void treeIsBuiltWithTheJdkBehindAStub() throws Exception {
     makeTree("tree");
     Files.move(folder.resolve("jdk"), folder.resolve("real jdk"));
     script(
         "jdk/bin/java",
-        "printf '    java.%s\\n' 'version = 17.0.1' 'home = " + folder + "/real jdk' >&2");
+        "printf '    java.%s\\n' 'version = 25.0.1' 'home = " + folder + "/real jdk' >&2");
     run("tree/stele", "C", "get");
     assertThat(builds()).hasSize(1);
   }
@@ -283,6 +296,7 @@ final class LauncherIT {
   }
 
   private void makeTree(String tree) throws IOException {
+    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
     write(tree + "/pom.xml", "<project/>");
     for (String module : MODULES) {
       write(tree + "/" + module + "/pom.xml", "<project/>");

@@ -301,16 +301,14 @@ final class FencedLockTest {
 
   @Test
   void manyThreadsAndNamesLeaveNothingBehind(@TempDir Path directory) throws Exception {
-    Path java = LockLoad.jdk25().orElse(Path.of(System.getProperty("java.home")));
-    LockLoad.run(java, directory, STORE.endpoints(), 50, 1_000);
+    LockLoad.run(directory, STORE.endpoints(), 50, 1_000);
   }
 
   @Test
   @Tag("long")
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void fullLoadOnVirtualThreadsLeavesNothingBehind(@TempDir Path directory) throws Exception {
-    assertThat(LockLoad.jdk25()).as("JDK 25 in JAVA25_HOME or under /usr/lib/jvm").isPresent();
-    LockLoad.run(LockLoad.jdk25().orElseThrow(), directory, STORE.endpoints(), 1_000, 200_000);
+    LockLoad.run(directory, STORE.endpoints(), 1_000, 200_000);
   }
 
   private StoreClient linked(Duration timeout) {

@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.FencedLock;
 import dev.stele.client.StoreClient;
-import java.io.File;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -15,14 +14,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Stream;
 import javax.management.JMException;
 import javax.management.ObjectName;
 
@@ -48,26 +45,11 @@ final class LockLoad {
     this.threads = threads;
   }
 
-  static Optional<Path> jdk25() throws IOException {
-    List<Path> homes = new ArrayList<>();
-    Stream.ofNullable(System.getenv("JAVA25_HOME")).map(Path::of).forEach(homes::add);
-    Stream.ofNullable(new File("/usr/lib/jvm").listFiles())
-        .flatMap(Stream::of)
-        .forEach(home -> homes.add(home.toPath()));
-    for (Path home : homes) {
-      Path release = home.resolve("release");
-      if (Files.exists(release) && Files.readString(release).contains("JAVA_VERSION=\"25")) {
-        return Optional.of(home);
-      }
-    }
-    return Optional.empty();
-  }
-
   /** Runs the load with one carrier thread, so that a pinned waiter would block the holder. */
-  static void run(Path javaHome, Path directory, String endpoints, int threads, int names)
+  static void run(Path directory, String endpoints, int threads, int names)
       throws IOException, InterruptedException {
     Path log = directory.resolve("load.log");
-    List<String> command = new ArrayList<>(List.of(javaHome.resolve("bin/java").toString()));
+    List<String> command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
     command.addAll(List.of("-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
     command.add("-XX:MarkSweepAlwaysCompactCount=1");
     command.add("-Djdk.virtualThreadScheduler.maxPoolSize=1");

@@ -223,7 +223,7 @@ final class SimulatedLeader {
           TimeUnit.MILLISECONDS.toNanos(5 + random.nextInt(50)),
           () -> {
             Waiter latest = queued.get(write);
-            if (!reply.isGone() && (latest == null || latest.reply() == reply)) {
+            if (!reply.isGone() && (latest == null || latest.reply().equals(reply))) {
               acquire(request, untilNanos, inTerm, reply);
             }
           });
