@@ -100,82 +100,84 @@
     <automatic.module.name>dev.stele.parent</automatic.module.name>
 
     <!-- What runs -->
-    <ratis.version>3.3.0</ratis.version>
+    <ratis.version>3.3.1</ratis.version>
     <!-- The one that this Ratis is built with. -->
     <ratis-thirdparty.version>1.1.0</ratis-thirdparty.version>
-    <grpc.version>1.85.1</grpc.version>
-    <protobuf.version>4.36.2</protobuf.version>
-    <google-common-protos.version>2.79.0</google-common-protos.version>
+    <grpc.version>1.86.0</grpc.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <google-common-protos.version>2.85.0</google-common-protos.version>
     <jagged.version>1.0.0</jagged.version>
-    <zstd-jni.version>1.5.7-28</zstd-jni.version>
+    <zstd-jni.version>1.6.0-3</zstd-jni.version>
     <!-- Of later ones not every part is published. -->
-    <aws-sdk.version>2.59.7</aws-sdk.version>
-    <rocksdb.version>11.8.1</rocksdb.version>
-    <micrometer.version>1.17.3</micrometer.version>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
+    <aws-sdk.version>2.61.10</aws-sdk.version>
+    <rocksdb.version>11.14.0</rocksdb.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
     <!-- Later WebJars, up to 10.28.0, have CVE-2026-22028: see SECURITY.md. -->
     <preact.version>10.26.4</preact.version>
     <htm.version>3.1.1</htm.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <logback.version>1.5.38</logback.version>
+    <logback.version>1.6.10</logback.version>
     <!-- 9.x is built on Jackson 3. -->
     <logstash-logback-encoder.version>8.1</logstash-logback-encoder.version>
-    <jackson.version>2.22.4</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
     <snakeyaml.version>2.7</snakeyaml.version>
     <!-- 3.x is built on Jackson 3. -->
     <json-schema-validator.version>2.0.8</json-schema-validator.version>
-    <re2j.version>1.8</re2j.version>
-    <bucket4j.version>8.19.0</bucket4j.version>
-    <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
-    <!-- The starter is compiled against these, and against Boot 4's health types. -->
+    <re2j.version>1.9</re2j.version>
+    <bucket4j.version>8.24.0</bucket4j.version>
+    <nimbus-jose-jwt.version>10.11.2</nimbus-jose-jwt.version>
+    <!-- The starter supports Boot 3, so it is compiled against these, and against Boot 4's health types. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-framework.version>6.2.19</spring-framework.version>
-    <spring-boot-4.version>4.1.3</spring-boot-4.version>
-    <spring-cloud-commons.version>4.3.0</spring-cloud-commons.version>
+    <spring-boot-4.version>4.2.1</spring-boot-4.version>
+    <spring-cloud-commons.version>4.3.3</spring-cloud-commons.version>
     <reactor.version>3.7.19</reactor.version>
     <!-- The release trains that tests use with Boot 3.5 and 4. -->
-    <spring-cloud.version>2025.0.0</spring-cloud.version>
-    <spring-cloud-boot-4.version>2025.1.5</spring-cloud-boot-4.version>
+    <spring-cloud.version>2025.0.3</spring-cloud.version>
+    <spring-cloud-boot-4.version>2026.0.1</spring-cloud-boot-4.version>
     <spring-integration.version>6.5.10</spring-integration.version>
     <shedlock.version>6.10.0</shedlock.version>
-    <shedlock-7.version>7.9.0</shedlock-7.version>
+    <shedlock-7.version>7.12.0</shedlock-7.version>
     <picocli.version>4.7.7</picocli.version>
     <jspecify.version>1.0.1</jspecify.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <xchart.version>4.0.3</xchart.version>
+    <xchart.version>4.0.4</xchart.version>
     <edn-java.version>0.7.1</edn-java.version>
     <!-- The peers of `stele bench compare`. -->
     <jetcd.version>0.8.7</jetcd.version>
     <curator.version>5.9.0</curator.version>
-    <zookeeper.version>3.9.4</zookeeper.version>
-    <dropwizard-metrics.version>4.1.12.1</dropwizard-metrics.version>
-    <snappy.version>1.1.10.5</snappy.version>
+    <zookeeper.version>3.10.0</zookeeper.version>
+    <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
+    <snappy.version>1.1.10.13</snappy.version>
     <!-- Not ours: some of gRPC asks for the Android flavour, some for this one. -->
-    <guava.version>33.6.0-jre</guava.version>
+    <guava.version>33.8.0-jre</guava.version>
     <!-- Not ours: protobuf-java-util asks for less of both than gRPC does. -->
-    <gson.version>2.14.0</gson.version>
-    <errorprone-annotations.version>2.50.0</errorprone-annotations.version>
+    <gson.version>2.15.0</gson.version>
+    <errorprone-annotations.version>2.54.0</errorprone-annotations.version>
 
     <!-- What tests -->
+    <!-- stele-testing must work with JUnit 5, and jqwik is built on it. -->
     <junit.version>5.14.5</junit.version>
     <jqwik.version>1.10.1</jqwik.version>
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
     <!-- AssertJ and Selenium ask for different versions. -->
-    <byte-buddy.version>1.18.17</byte-buddy.version>
-    <awaitility.version>4.3.0</awaitility.version>
+    <byte-buddy.version>1.18.18</byte-buddy.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <byteman.version>4.0.27</byteman.version>
-    <japicmp.version>0.27.0</japicmp.version>
+    <japicmp.version>1.1.0</japicmp.version>
     <jmh.version>1.37</jmh.version>
     <!-- 8.x is built on Jackson 3. -->
-    <kubernetes-model.version>7.7.0</kubernetes-model.version>
+    <kubernetes-model.version>7.9.1</kubernetes-model.version>
+    <!-- Later ones do not resolve. -->
     <openapi-generator.version>7.27.0</openapi-generator.version>
-    <selenium.version>4.53.0</selenium.version>
+    <selenium.version>4.55.0</selenium.version>
     <opentelemetry-proto.version>1.11.0-alpha</opentelemetry-proto.version>
-    <micrometer-tracing.version>1.7.3</micrometer-tracing.version>
+    <micrometer-tracing.version>1.8.1</micrometer-tracing.version>
     <s3mock.version>5.2.0</s3mock.version>
     <!-- What applications have beside the client. -->
-    <jackson-3.version>3.1.8</jackson-3.version>
+    <jackson-3.version>3.3.1</jackson-3.version>
     <junit-6.version>6.1.3</junit-6.version>
     <older-junit.version>5.8.2</older-junit.version>
     <older-jackson.version>2.15.0</older-jackson.version>

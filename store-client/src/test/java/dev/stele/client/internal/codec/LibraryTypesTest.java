@@ -205,7 +205,8 @@ final class LibraryTypesTest {
   void keysWithoutAnOrderAreSortedByTheirText(String jackson) throws Exception {
     BodyCodec<Prices> codec = codec(Prices.class, jackson);
     Prices whole = new Prices(Map.of(Locale.US, BigDecimal.ONE, Locale.GERMANY, BigDecimal.TEN));
-    assertThat(codec.encode(whole)).asString(UTF_8).containsSubsequence("de_DE", "en_US");
+    // Jackson 3.3 writes these keys as language tags.
+    assertThat(codec.encode(whole)).asString(UTF_8).containsPattern("de[_-]DE.*en[_-]US");
     Prices small =
         new Prices(Map.of(Locale.US, new BigDecimal("0.0001"), Locale.UK, BigDecimal.TEN));
     assertThat(codec.decode(codec.encode(small))).isEqualTo(small);

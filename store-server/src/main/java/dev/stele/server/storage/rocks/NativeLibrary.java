@@ -36,7 +36,7 @@ public final class NativeLibrary {
   private static final String NAME = "rocksdbjni";
 
   /** The version that Stele is built and tested with. */
-  static final String VERSION = "11.8.1";
+  static final String VERSION = "11.14.0";
 
   private NativeLibrary() {}
 

@@ -41,7 +41,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RatisInternals {
   /** The patches rely on the locking of this version, which no lookup can check. */
-  static final String VERSION = "3.3.0";
+  static final String VERSION = "3.3.1";
+
+  /** Has the same locking. Applications pinned it for earlier releases of Stele. */
+  private static final String EARLIER_VERSION = "3.3.0";
 
   /** Not a literal, because stele-testing relocates Ratis. */
   private static final String RATIS =
@@ -216,7 +219,7 @@ public final class RatisInternals {
   static RatisInternals verify(ClassLoader loader) {
     // Repackaging can drop the version. Then only the members are checked.
     String version = version(loader).orElse(VERSION);
-    if (!version.equals(VERSION)) {
+    if (!version.equals(VERSION) && !version.equals(EARLIER_VERSION)) {
       throw unsupported("the class path has Ratis " + version, null);
     }
     try {

@@ -2,7 +2,7 @@
 /**
  * Access to private members of Ratis. docs/internals/ratis-patches.md lists every use.
  *
- * <p>These are the causes in Ratis 3.3.0, and the fixes to propose there. The last six bugs are
+ * <p>These are the causes in Ratis 3.3.1, and the fixes to propose there. The last six bugs are
  * worked around through public interfaces, the very last only in part.
  *
  * <p><b>A commit is applied 100 ms late.</b> {@code AwaitForSignal.signal} sets the old flag and
@@ -81,7 +81,8 @@
  *
  * <p><b>Snapshot installation can loop.</b> {@code LogAppender.shouldInstallSnapshot} keeps
  * notifying a follower whose next index is at the start of the leader's log. This is RATIS-2500,
- * which was fixed after 3.3.0.
+ * whose fix in 3.3.1 needs {@code FollowerInfo.setSnapshotIndex}. Stele does not call that, because
+ * it also takes an index without a term for a match.
  *
  * <p><b>An election starts without the server's lock.</b> {@code LeaderElection.askForVotes} locks
  * its {@code ServerInterface} wrapper instead of {@code RaftServerImpl}. So a pre-vote can carry a

@@ -32,7 +32,12 @@ final class RatisInternalsTest {
   void anotherVersionIsRejected() {
     assertThatThrownBy(() -> RatisInternals.verify(new OtherRatis("3.2.1", "")))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContainingAll("requires Apache Ratis 3.3.0", "has Ratis 3.2.1", "ratis-server");
+        .hasMessageContainingAll("requires Apache Ratis 3.3.1", "has Ratis 3.2.1", "ratis-server");
+  }
+
+  @Test
+  void versionOfEarlierReleasesIsAccepted() {
+    assertThat(RatisInternals.verify(new OtherRatis("3.3.0", ""))).isNotNull();
   }
 
   @Test
@@ -68,7 +73,7 @@ final class RatisInternalsTest {
   void aMissingMemberIsNamed(String member) throws IOException {
     assertThatThrownBy(() -> RatisInternals.verify(new OtherRatis(null, member)))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContainingAll("requires Apache Ratis 3.3.0", "incompatible", member);
+        .hasMessageContainingAll("requires Apache Ratis 3.3.1", "incompatible", member);
     assertThat(Files.readString(Path.of("../docs/internals/ratis-patches.md"))).contains(member);
   }
 

@@ -38,7 +38,7 @@ final class InstallLoopTest {
     return notices;
   }
 
-  /** So that it is known when the rule of our own can go. */
+  /** Ratis stops only for a snapshot index, but setting that also marks the entries as matched. */
   @Test
   void ratisRepeatsInstallSnapshotNotificationForever() {
     LogAppender appender = appender();
@@ -59,6 +59,7 @@ final class InstallLoopTest {
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "getNextIndex" -> next;
+                  case "getSnapshotIndex" -> 0L;
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
     RaftLog log =
