@@ -225,6 +225,15 @@ final class LauncherIT {
   }
 
   @Test
+  void olderMavenIsNamedAsTheCause() throws Exception {
+    makeTree("tree");
+    script("mvn", "echo '[ERROR] The plugin a:b:1 requires Maven version 3.9.0'; exit 1");
+
+    assertThat(start("tree/stele", "C", "get").waitFor()).isEqualTo(ExitCode.USAGE);
+    assertThat(said()).contains("needs Maven 3.10").doesNotContain("3.9.0", "network");
+  }
+
+  @Test
   void treeIsBuiltWithTheJdkBehindAStub() throws Exception {
     makeTree("tree");
     Files.move(folder.resolve("jdk"), folder.resolve("real jdk"));
