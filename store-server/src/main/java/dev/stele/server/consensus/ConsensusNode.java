@@ -503,6 +503,11 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   /** Returns whether there is nothing to do until the next write. */
   private boolean maintain() {
     try {
+      raft.requireSavedConfiguration();
+    } catch (IOException e) {
+      faults.fatal("cannot save the Raft configuration", e);
+    }
+    try {
       if (place.hasStoppedUnexplained()) {
         faults.fatal(
             "Ratis shut down unexpectedly",

@@ -3,8 +3,10 @@ package dev.stele.server.consensus;
 
 import static dev.stele.server.consensus.TestNode.now;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.server.consensus.ratis.DamagedLogException;
 import dev.stele.server.consensus.ratis.TestCluster;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.LogPosition;
@@ -14,12 +16,16 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks when files of the log are removed. */
 @Tag("integration")
@@ -154,6 +160,77 @@ final class RaftLogTest {
 
       assertThat(node.faults).hasSize(1);
       assertThat(node.faults.get(0)).contains("Ratis shut down unexpectedly");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"empty, true", "empty, false", "truncated, true", "missing, true", "missing, false"})
+  void lostConfigurationIsRecoveredFromTheLog(String damage, boolean flushed) throws Exception {
+    try (TestCluster cluster = smallFiles(1).start()) {
+      TestNode node = purged(cluster);
+      // A new term begins with a configuration entry.
+      assertRestarts(cluster);
+      if (flushed) {
+        node.flush();
+      }
+      node.kill();
+      damageConfiguration(node, damage);
+
+      node.start();
+
+      cluster.write("config/after", "1");
+      assertThat(node.faults).isEmpty();
+    }
+  }
+
+  /** Ratis would fall back on the first peers, which need not be a quorum of today's voters. */
+  @ParameterizedTest
+  @ValueSource(strings = {"empty", "truncated", "missing"})
+  void lostConfigurationThatTheLogLacksIsRefused(String damage) throws Exception {
+    try (TestCluster cluster = smallFiles(1).start()) {
+      TestNode node = purged(cluster);
+      node.kill();
+      damageConfiguration(node, damage);
+
+      assertThatThrownBy(node::start)
+          .isInstanceOf(DamagedLogException.class)
+          .hasMessageContaining("raft-meta.conf");
+    }
+  }
+
+  @Test
+  void configurationThatCannotBeSavedStopsTheNode() throws Exception {
+    try (TestCluster cluster = smallFiles(3).start()) {
+      cluster.write("config/first", "1");
+      cluster.awaitEqualStates();
+      TestNode leader = cluster.leader();
+      TestNode node = cluster.up().stream().filter(it -> !it.leads()).findFirst().orElseThrow();
+      // As a full disk leaves it.
+      damageConfiguration(node, "empty");
+      Files.createDirectories(current(node.id).resolve("raft-meta.conf.tmp/in-the-way"));
+
+      leader.kill();
+      leader.start();
+
+      await().atMost(TestNode.MAX_WAIT).until(() -> !node.faults.isEmpty());
+      assertThat(node.faults.get(0)).contains("cannot save the Raft configuration");
+    }
+  }
+
+  private TestNode purged(TestCluster cluster) {
+    fill(cluster);
+    TestNode node = cluster.leader();
+    node.flush();
+    await().atMost(TestNode.MAX_WAIT).until(() -> firstIndexOfLog(node.id) > 0);
+    return node;
+  }
+
+  private void damageConfiguration(TestNode node, String damage) throws IOException {
+    Path file = current(node.id).resolve("raft-meta.conf");
+    byte[] intact = Files.readAllBytes(file);
+    Files.delete(file);
+    if (!damage.equals("missing")) {
+      Files.write(file, Arrays.copyOf(intact, damage.equals("empty") ? 0 : intact.length / 2));
     }
   }
 

@@ -99,6 +99,7 @@ public final class RaftLogChecker {
       throw DamagedLogException.in(current, "it has more than one open segment");
     }
     fitsStore(read, copy.isPresent());
+    new ConfigurationFile(raft, group).recover(node, read, durable, copy);
     delete(stale, "an earlier copy of the directory");
     Installed.forgetBefore(raft, durable);
     // Comes last, because an old term is also how an incomplete copy of the directory is detected.

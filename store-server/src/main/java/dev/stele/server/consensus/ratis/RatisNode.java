@@ -510,6 +510,14 @@ public final class RatisNode {
     }
   }
 
+  /** Throws if Ratis has stopped because it could not save a configuration. */
+  public void requireSavedConfiguration() throws IOException {
+    if (closedItself()) {
+      new ConfigurationFile(settings.raftDirectory(), groupId.getUuid().toString())
+          .requireWritten();
+    }
+  }
+
   /** Takes a checkpoint for a peer. While it is open, the log retains the entries after it. */
   public Checkpoint checkpoint(Checkpoints checkpoints, Runnable progress) throws IOException {
     return holds.take(checkpoints, store.durable().index(), progress);

@@ -126,6 +126,7 @@ final class InstalledTest {
 
   @Test
   void onlyLatestInstallMarkerCountsUntilStorePassesIt() throws IOException {
+    files.saveConfiguration();
     Installed.write(raft, new LogPosition(1, 50), NODES);
     Installed.write(raft, new LogPosition(1, 60), NODES);
     assertThat(Installed.at(raft, new LogPosition(1, 50))).isEmpty();

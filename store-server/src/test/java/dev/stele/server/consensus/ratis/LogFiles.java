@@ -32,6 +32,12 @@ public final class LogFiles {
     Files.writeString(current.resolve("raft-meta"), "term=1\nvotedFor=n1\n");
   }
 
+  void saveConfiguration() throws IOException {
+    LogEntryProto.Builder entry = LogEntryProto.newBuilder().setTerm(1);
+    entry.getConfigurationEntryBuilder().addPeersBuilder().setAddress("n1");
+    Files.write(current.resolve("raft-meta.conf"), entry.build().toByteArray());
+  }
+
   Path current() {
     return current;
   }

@@ -35,6 +35,7 @@ final class RaftLogCheckerTest {
   @BeforeEach
   void format() throws IOException {
     files = new LogFiles(raft.resolve(GROUP));
+    files.saveConfiguration();
   }
 
   @Test
