@@ -25,10 +25,27 @@ import org.slf4j.LoggerFactory;
 final class ConfigurationFile {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigurationFile.class);
 
+  private final Path raft;
+  private final Path current;
   private final Path file;
 
   ConfigurationFile(Path raft, String group) {
+    this.raft = raft;
+    this.current = raft.resolve(group).resolve("current");
     this.file = raft.resolve(group).resolve(RaftLogChecker.CONFIGURATION);
+  }
+
+  /**
+   * Whether the file is unusable, and purged entries may have changed the first peers. The node
+   * must not fall back on those then, even if its log has a configuration: a leader may truncate
+   * that entry.
+   */
+  boolean isLostAfterPurge(LogPosition durable) throws IOException {
+    List<Segment> log = RaftLogChecker.segments(current);
+    return !log.isEmpty()
+        && log.get(0).first() > 0
+        && !isIntact()
+        && Installed.at(raft, durable).isEmpty();
   }
 
   /**
@@ -53,7 +70,7 @@ final class ConfigurationFile {
     if (applied.isEmpty() && !isComplete) {
       if (entries.isEmpty() && snapshot.isEmpty()) {
         throw DamagedLogException.in(
-            file.getParent(),
+            current,
             file.getFileName() + ", which lists the cluster's nodes, is missing or unreadable");
       }
       applied = snapshot.map(it -> it.configuration().unsafeArray()).filter(it -> it.length > 0);
@@ -66,7 +83,7 @@ final class ConfigurationFile {
     }
     LOG.atWarn()
         .addKeyValue("node", node)
-        .log("recovered the Raft configuration, because {} was missing or unreadable", file);
+        .log("{} is missing or unreadable; using the configuration in the log or snapshot", file);
   }
 
   /** Throws if Ratis has failed to write the file. Ratis itself only logs that, and stops. */

@@ -269,8 +269,9 @@ public final class RatisNode {
   }
 
   /** The configuration of a log that has none yet. */
-  private RaftPeer[] firstPeers() {
+  private RaftPeer[] firstPeers() throws IOException {
     return settings.place() == ConsensusSettings.Place.FOUNDER
+            && !configurationFile().isLostAfterPurge(store.durable())
         ? ClusterConfiguration.firstPeers(settings.nodes(), self, RaftPeerRole.FOLLOWER)
         // A learner never stands for election, and knows no voters until a leader tells them.
         : ClusterConfiguration.firstPeers(List.of(settings.self()), self, RaftPeerRole.LISTENER);
@@ -513,9 +514,12 @@ public final class RatisNode {
   /** Throws if Ratis has stopped because it could not save a configuration. */
   public void requireSavedConfiguration() throws IOException {
     if (closedItself()) {
-      new ConfigurationFile(settings.raftDirectory(), groupId.getUuid().toString())
-          .requireWritten();
+      configurationFile().requireWritten();
     }
+  }
+
+  private ConfigurationFile configurationFile() {
+    return new ConfigurationFile(settings.raftDirectory(), groupId.getUuid().toString());
   }
 
   /** Takes a checkpoint for a peer. While it is open, the log retains the entries after it. */

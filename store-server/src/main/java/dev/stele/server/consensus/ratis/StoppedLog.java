@@ -21,6 +21,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 
 /** Reads the Raft log of a node that is not running. It changes no file of that log. */
 public final class StoppedLog {
@@ -71,15 +72,20 @@ public final class StoppedLog {
     return log.damage;
   }
 
-  /** The ids in the last configuration that the node applied; empty if it has none yet. */
+  /** The ids in the last configuration that the node applied; empty if none is known. */
   public static List<String> nodes(Path raft) throws IOException {
     Optional<Path> file =
         group(raft).map(group -> group.resolve(RaftLogChecker.CONFIGURATION)).filter(Files::exists);
     if (file.isEmpty()) {
       return List.of();
     }
-    RaftConfigurationProto nodes =
-        LogEntryProto.parseFrom(Files.readAllBytes(file.get())).getConfigurationEntry();
+    RaftConfigurationProto nodes;
+    try {
+      nodes = LogEntryProto.parseFrom(Files.readAllBytes(file.get())).getConfigurationEntry();
+    } catch (InvalidProtocolBufferException damaged) {
+      // Recovery must go on. It then does not assume that the node is alone.
+      return List.of();
+    }
     return Stream.of(nodes.getPeersList(), nodes.getOldPeersList(), nodes.getListenersList())
         .flatMap(List::stream)
         .map(peer -> RaftIds.node(peer.getId().toStringUtf8()))

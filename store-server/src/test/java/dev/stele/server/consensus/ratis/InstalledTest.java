@@ -58,6 +58,32 @@ final class InstalledTest {
   }
 
   @Test
+  void firstPeersAreOutdatedIfTheConfigurationIsLostAfterAPurge() throws IOException {
+    ConfigurationFile file = new ConfigurationFile(raft, GROUP);
+    LogPosition durable = new LogPosition(1, 50);
+    Written first = files.closed(0, 10);
+    files.open(51, 10);
+    assertThat(file.isLostAfterPurge(durable)).as("a whole log").isFalse();
+
+    Files.delete(first.file());
+    assertThat(file.isLostAfterPurge(durable)).isTrue();
+
+    files.saveConfiguration();
+    assertThat(file.isLostAfterPurge(durable)).as("an intact file").isFalse();
+
+    Files.delete(configuration());
+    Installed.write(raft, durable, Bytes.EMPTY);
+    assertThat(file.isLostAfterPurge(durable)).as("a restored node").isFalse();
+  }
+
+  @Test
+  void damagedConfigurationDoesNotPreventRecovery() throws IOException {
+    Files.write(configuration(), new byte[100]);
+
+    assertThat(StoppedLog.nodes(raft)).isEmpty();
+  }
+
+  @Test
   void logConflictingWithSnapshotIsDropped() throws IOException {
     files.closed(0, 10, 10);
     files.open(2, 10, 10, 10);
