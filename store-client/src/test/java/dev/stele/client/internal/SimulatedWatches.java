@@ -77,14 +77,14 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
    * @param behind revisions that this node does not have yet
    */
   void step(long behind) {
-    if (store.faults.isOutage()) {
-      cutAll();
-      return;
-    }
     if (epoch != store.epoch()) {
       cutAll();
       epoch = store.epoch();
       applied = 0;
+    }
+    if (store.faults.isOutage()) {
+      cutAll();
+      return;
     }
     applied = Math.max(applied, store.revision() - behind);
     for (Cursor cursor : List.copyOf(cursors)) {
@@ -255,7 +255,7 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
   }
 
   private static boolean is(Cursor cursor, StreamObserver<WatchResponse> stream, long id) {
-    return cursor.watch.to() == stream && cursor.watch.create().getWatchId() == id;
+    return cursor.watch.to().equals(stream) && cursor.watch.create().getWatchId() == id;
   }
 
   private void forget(StreamObserver<WatchResponse> stream, long id) {
@@ -263,6 +263,6 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
   }
 
   private void end(StreamObserver<WatchResponse> stream) {
-    cursors.removeIf(cursor -> cursor.watch.to() == stream);
+    cursors.removeIf(cursor -> cursor.watch.to().equals(stream));
   }
 }
