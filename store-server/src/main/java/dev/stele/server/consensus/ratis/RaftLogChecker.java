@@ -218,7 +218,7 @@ public final class RaftLogChecker {
       }
     }
     segments.sort(Comparator.comparingLong(Segment::first).thenComparing(Segment::open));
-    return segments;
+    return List.copyOf(segments);
   }
 
   /** Reads a file of the log. Returns it with its true last entry; empty when it has no entries. */

@@ -143,7 +143,7 @@ final class RaftLogCheckerTest {
         byte[] damaged = whole.clone();
         damaged[bit / 8] ^= (byte) (1 << bit % 8);
         // A checksum that loses its last bits looks as if its last byte had not been written.
-        if (whole == exact || damaged[log.end() - 1] != 0) {
+        if (whole.length == exact.length || damaged[log.end() - 1] != 0) {
           Files.write(log.file(), damaged);
           refused(-1).hasMessageContaining(log.file() + " at offset " + log.offset(2));
           assertThat(log.bytes()).isEqualTo(damaged);
