@@ -10,7 +10,6 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.NullNode;
-import com.google.re2j.Pattern;
 import com.networknt.schema.Error;
 import com.networknt.schema.ExecutionContext;
 import com.networknt.schema.FailFastAssertionException;
@@ -22,7 +21,6 @@ import com.networknt.schema.SchemaRegistryConfig;
 import com.networknt.schema.dialect.Dialect;
 import com.networknt.schema.dialect.Dialects;
 import com.networknt.schema.path.PathType;
-import com.networknt.schema.regex.RegularExpression;
 import dev.stele.server.core.model.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -47,7 +45,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Callers write the schemas, so a schema must not be able to harm the node. References work only
  * inside of the schema, and nothing is loaded. Patterns are matched in linear time, and so have no
- * look-around and no back-references. The steps of a check are limited. Thread-safe.
+ * look-around and no back-references. Their memory and the steps of a check are limited.
+ * Thread-safe.
  */
 public final class JsonSchemaValidator {
   private static final Dialect DEFAULT = Dialects.getDraft202012();
@@ -56,38 +55,30 @@ public final class JsonSchemaValidator {
       List.of(DEFAULT, Dialects.getDraft201909(), Dialects.getDraft7()).stream()
           .collect(Collectors.toMap(dialect -> withoutHash(dialect.getId()), Function.identity()));
 
-  private static final SchemaRegistryConfig CONFIG =
-      SchemaRegistryConfig.builder()
-          .failFast(true)
-          .locale(Locale.ROOT)
-          .pathType(PathType.JSON_POINTER)
-          .regularExpressionFactory(JsonSchemaValidator::linear)
-          .build();
-
   /** The meta-schemas that ship with the library. */
   private static final SchemaRegistry META =
       SchemaRegistry.withDialects(
           List.copyOf(DIALECTS.values()),
-          builder ->
-              builder.schemaRegistryConfig(
-                  SchemaRegistryConfig.builder()
-                      .failFast(true)
-                      .locale(Locale.ROOT)
-                      .pathType(PathType.JSON_POINTER)
-                      .build()));
+          builder -> builder.schemaRegistryConfig(config().build()));
 
   /** How the {@code $comment} of a schema from the Java client's {@code KindPolicy.of} begins. */
   private static final String DERIVED = "Derived from a Java type";
 
   private final Schema schema;
 
-  private JsonSchemaValidator(Schema schema) {
+  /** The estimated memory of the compiled schema. */
+  private final long bytes;
+
+  private JsonSchemaValidator(Schema schema, long bytes) {
     this.schema = schema;
+    this.bytes = bytes;
   }
 
-  private static RegularExpression linear(String expression) {
-    Pattern pattern = Pattern.compile(expression);
-    return value -> pattern.matcher(value).find();
+  private static SchemaRegistryConfig.Builder config() {
+    return SchemaRegistryConfig.builder()
+        .failFast(true)
+        .locale(Locale.ROOT)
+        .pathType(PathType.JSON_POINTER);
   }
 
   private static String withoutHash(String id) {
@@ -95,10 +86,17 @@ public final class JsonSchemaValidator {
   }
 
   /**
+   * Compiles a schema that may be in use. Earlier releases did not limit patterns, so this refuses
+   * only those that cannot fit in the heap.
+   *
    * @throws BadJsonException if {@code text} is not JSON, not a schema, or a schema that can't be
    *     used. The message follows the name of the field
    */
   public static JsonSchemaValidator compile(String text) throws BadJsonException {
+    return compile(text, Runtime.getRuntime().maxMemory());
+  }
+
+  static JsonSchemaValidator compile(String text, long maxPatternBytes) throws BadJsonException {
     JsonNode node = JsonText.read(text);
     Dialect dialect = dialect(node);
     try {
@@ -108,18 +106,20 @@ public final class JsonSchemaValidator {
       if (wrong.isPresent()) {
         throw new BadJsonException("is not a valid JSON Schema: " + wrong.get());
       }
+      SchemaPatterns patterns = new SchemaPatterns(maxPatternBytes);
       SchemaRegistry nothingElse =
           SchemaRegistry.withDefaultDialect(
               dialect,
               builder ->
                   builder
-                      .schemaRegistryConfig(CONFIG)
+                      .schemaRegistryConfig(config().regularExpressionFactory(patterns).build())
                       .schemaLoader(loader -> loader.allow(iri -> false)));
       Schema schema = nothingElse.getSchema(node);
       schema.initializeValidators();
       // Detects a schema that recurses infinitely regardless of the body.
       evaluate(schema, NullNode.getInstance(), 0, () -> true);
-      return new JsonSchemaValidator(schema);
+      return new JsonSchemaValidator(
+          schema, (long) CompiledSchemas.BYTES_PER_CHAR * text.length() + patterns.bytes());
     } catch (SchemaException e) {
       throw new BadJsonException("cannot be used: " + e.getMessage());
     } catch (BoundedEvaluation.TooMuchException e) {
@@ -158,6 +158,8 @@ public final class JsonSchemaValidator {
               "validation needs more than %d steps or %d nested schemas",
               BoundedEvaluation.maxSteps(bodyBytes),
               BoundedEvaluation.MAX_DEPTH));
+    } catch (SchemaException e) {
+      return Optional.of("validation failed: " + e.getMessage());
     }
   }
 
@@ -425,16 +427,12 @@ public final class JsonSchemaValidator {
 
     private synchronized void keep(String text, JsonSchemaValidator schema) {
       kept.put(text, schema);
-      bytes += size(text);
-      Iterator<String> oldest = kept.keySet().iterator();
+      bytes += schema.bytes;
+      Iterator<JsonSchemaValidator> oldest = kept.values().iterator();
       while (bytes > maxBytes && kept.size() > 1) {
-        bytes -= size(oldest.next());
+        bytes -= oldest.next().bytes;
         oldest.remove();
       }
-    }
-
-    private static long size(String text) {
-      return (long) BYTES_PER_CHAR * text.length();
     }
 
     synchronized int count() {

@@ -64,6 +64,11 @@ final class KindPolicyCache {
     return current().anyBudget();
   }
 
+  boolean anyHasSchema(String schema) {
+    return current().kinds().values().stream()
+        .anyMatch(kind -> kind.policy().jsonSchema().equals(schema));
+  }
+
   private Loaded current() {
     Loaded known = loaded;
     return known.revision() >= store.meta().kindsRevision() ? known : load();

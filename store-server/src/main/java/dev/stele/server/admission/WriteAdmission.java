@@ -52,6 +52,9 @@ public final class WriteAdmission {
   /** Checking this many bytes of JSON without a schema takes a few milliseconds at most. */
   private static final int SOME_BYTES = 64 << 10;
 
+  /** For the patterns of a new schema, which must fit beside those of the one that it replaces. */
+  private static final long NEW_PATTERN_BYTES = Runtime.getRuntime().maxMemory() / 4;
+
   private final KindPolicyCache kinds;
   private final RateLimits budgets;
   private final DiskSpaceGuard disks;
@@ -139,9 +142,8 @@ public final class WriteAdmission {
         continue;
       }
       if (put.kind().equals(KindNames.KIND)) {
-        // The check compiles the schema of the new policy.
-        bytes += (long) put.body().length() * CompiledSchemas.BYTES_PER_CHAR;
-        continue;
+        // The check compiles the new policy's schema. Even a short one can take much memory.
+        return Effort.MUCH;
       }
       Optional<KnownKind> kind = kinds.find(put.kind());
       if (kind.isPresent() && kind.get().policy().bodyType() == BodyType.JSON) {
@@ -253,11 +255,12 @@ public final class WriteAdmission {
   }
 
   /** Whether a policy fits the existing facts is left to the core. */
-  private static Optional<Refusal> policyRefusal(PutStep put) {
+  private Optional<Refusal> policyRefusal(PutStep put) {
     try {
       String schema = KindPolicyCodec.decode(put.body()).jsonSchema();
-      if (!schema.isEmpty()) {
-        JsonSchemaValidator unused = JsonSchemaValidator.compile(schema);
+      // A stored schema stays valid, so that the rest of its policy can change.
+      if (!schema.isEmpty() && !kinds.anyHasSchema(schema)) {
+        JsonSchemaValidator unused = JsonSchemaValidator.compile(schema, NEW_PATTERN_BYTES);
       }
       return Optional.empty();
     } catch (MalformedException e) {

@@ -147,6 +147,19 @@ final class WriteAdmissionTest {
     assertThat(effort(put("deploys/a", text((4 << 10) + 1)))).isEqualTo(Effort.MUCH);
   }
 
+  @Test
+  void patternLimitAppliesOnlyToASchemaThatIsNotStored() {
+    KindPolicy policy = json("{\"pattern\":\"((a{1000}){1000}){1000}\"}");
+    Put set = DecidingStore.setPolicy("deploys", policy);
+    assertThat(effort(set)).as("schemas are compiled one at a time").isEqualTo(Effort.MUCH);
+    assertRefused(set, Reason.INVALID_FIELD, "body.json_schema");
+
+    kinds.set("deploys", policy);
+
+    assertAdmitted(set);
+    assertRefused(put("deploys/a", "{}"), Reason.INVALID_FIELD, "body");
+  }
+
   private Effort effort(Command command) {
     return admission.effort(command.footprint());
   }
