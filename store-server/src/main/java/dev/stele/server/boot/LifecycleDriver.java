@@ -145,12 +145,23 @@ final class LifecycleDriver implements Lifecycle {
       if (effect instanceof Effect.Exit exit) {
         throw switch (exit.cause()) {
           case REMOVED -> removedBefore(directory.notes(), config.node().id());
-          case CANNOT_OPEN -> Objects.requireNonNull(failure);
+          case CANNOT_OPEN -> withRefusedRequest(Objects.requireNonNull(failure), isRequested);
           case EXCHANGED -> exchange();
         };
       }
       perform(effect);
     }
+  }
+
+  /** The failure may advise the very command that has just been refused. */
+  private StartException withRefusedRequest(StartException cause, boolean isRequested) {
+    return isRequested && !lastObjection.isEmpty()
+        ? new StartException(
+            "%s The requested rejoin was refused: %s. Then request it again"
+                .formatted(cause.getMessage(), lastObjection),
+            cause,
+            cause.exitCode())
+        : cause;
   }
 
   static StartException removedBefore(Path directory, String node) {

@@ -119,6 +119,17 @@ final class RejoinTest {
   }
 
   @Test
+  void startErrorOfADamagedNodeSaysWhyItsRejoinWasRefused() throws Exception {
+    start(1, Map.of());
+    damageLog(0);
+    assertThat(stele("cluster", "rejoin", data(0).toString())).endsWith("exit code 0");
+
+    assertThatThrownBy(() -> cluster.restart(0))
+        .hasMessageContainingAll("the Raft log is damaged", "rejoin was refused", "cluster.nodes")
+        .hasFieldOrPropertyWithValue("exitCode", 2);
+  }
+
+  @Test
   void twoOfFiveRejoinFromSnapshotsAndALearnerStaysALearner() throws Exception {
     start(
         5,
