@@ -25,6 +25,7 @@ import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.transport.call.StreamCall.StreamMethod;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
@@ -231,13 +232,25 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
 
   /** Fails if a new configuration was applied meanwhile: it may or may not be in the checkpoint. */
   private Kept make() throws IOException {
-    Bytes before = context.checkpoints().configuration().get();
+    Bytes before = configuration();
     Checkpoint checkpoint = context.checkpoints().checkpoints().take(this::reportProgress);
-    if (!before.equals(context.checkpoints().configuration().get())) {
+    try {
+      if (!before.equals(configuration())) {
+        throw new IOException("the cluster's nodes have just changed");
+      }
+    } catch (IOException e) {
       checkpoint.close();
-      throw new IOException("the cluster's nodes have just changed");
+      throw e;
     }
     return new Kept(checkpoint, before);
+  }
+
+  private Bytes configuration() throws IOException {
+    try {
+      return context.checkpoints().configuration().get();
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
   }
 
   private void reportProgress() {

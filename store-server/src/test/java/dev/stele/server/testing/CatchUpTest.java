@@ -16,6 +16,9 @@ import dev.stele.server.boot.StoreServer;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -158,6 +161,39 @@ final class CatchUpTest {
     cluster.restart(giver);
     awaitAsFarAs(leader, giver);
     assertEqualStates(leader);
+  }
+
+  /** Otherwise the node would keep its own configuration, and miss changes of membership. */
+  @Test
+  void snapshotComesFromANodeThatHasItsConfiguration() throws Exception {
+    int source = cluster.awaitLeader(SOON);
+    int successor = (source + 2) % 3;
+    int away = (source + 1) % 3;
+    write(source, "config/before", 1);
+    awaitAsFarAs(source, successor);
+    awaitAsFarAs(source, away);
+    byte[] earlier = Files.readAllBytes(configuration(away));
+    cluster.kill(away);
+    // A new term begins with a configuration entry.
+    try (RawClient client = new RawClient(cluster.endpoints().get(source))) {
+      await().atMost(SOON).until(() -> client.handOverTo(successor));
+    }
+    write(successor, "config/while", MANY);
+    await().atMost(SOON).untilAsserted(() -> assertThat(logBytes(successor)).isLessThan(6 << 20));
+    awaitAsFarAs(successor, source);
+    Files.delete(configuration(source));
+
+    cluster.restart(away);
+
+    awaitAsFarAs(successor, away);
+    assertThat(Files.readAllBytes(configuration(away))).isNotEqualTo(earlier);
+  }
+
+  private Path configuration(int node) throws IOException {
+    try (Stream<Path> groups = Files.list(cluster.directory().resolve("n" + node + "/raft"))) {
+      Path group = groups.filter(Files::isDirectory).findFirst().orElseThrow();
+      return group.resolve("current/raft-meta.conf");
+    }
   }
 
   @Test

@@ -2,8 +2,10 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.common.Marker;
 import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
 import dev.stele.server.consensus.ratis.RaftLogChecker.Segment;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,27 +27,52 @@ import org.slf4j.LoggerFactory;
 final class ConfigurationFile {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigurationFile.class);
 
+  private static final String LOST =
+      "raft-meta.conf, which lists the cluster's nodes, is missing or unreadable, as a full disk"
+          + " can leave it";
+
   private final Path raft;
-  private final Path current;
   private final Path file;
 
   ConfigurationFile(Path raft, String group) {
     this.raft = raft;
-    this.current = raft.resolve(group).resolve("current");
     this.file = raft.resolve(group).resolve(RaftLogChecker.CONFIGURATION);
   }
 
+  /** The content of the file; empty if it is missing. */
+  Bytes read() throws IOException {
+    try {
+      return Bytes.wrap(Files.readAllBytes(file));
+    } catch (NoSuchFileException missing) {
+      return Bytes.EMPTY;
+    }
+  }
+
   /**
-   * Whether the file is unusable, and purged entries may have changed the first peers. The node
-   * must not fall back on those then, even if its log has a configuration: a leader may truncate
-   * that entry.
+   * Whether the file is unusable, although the state at {@code durable} has a configuration. The
+   * node must not fall back on the first peers then, even if its log has a later configuration: a
+   * leader may truncate that entry.
    */
-  boolean isLostAfterPurge(LogPosition durable) throws IOException {
-    List<Segment> log = RaftLogChecker.segments(current);
-    return !log.isEmpty()
-        && log.get(0).first() > 0
-        && !isIntact()
-        && Installed.at(raft, durable).isEmpty();
+  boolean isLost(LogPosition durable) throws IOException {
+    return lacks(read(), durable);
+  }
+
+  /** Refuses a snapshot without its configuration: its receiver would keep an outdated one. */
+  void requireKnown(Bytes configuration, LogPosition snapshot) throws IOException {
+    if (lacks(configuration, snapshot)) {
+      throw new IOException(
+          "that node's " + LOST + ". It writes the file again after 'stele cluster transfer'");
+    }
+  }
+
+  /** Takes the configuration of the snapshot that replaces the log. */
+  void install(Installed snapshot) throws IOException {
+    if (lacks(snapshot.configuration(), snapshot.position())) {
+      throw DamagedLogException.in(raft, snapshot.file() + " does not list the cluster's nodes");
+    }
+    if (isIntact(snapshot.configuration())) {
+      DurableFiles.REAL.replace(file, snapshot.configuration().unsafeArray());
+    }
   }
 
   /**
@@ -57,27 +84,22 @@ final class ConfigurationFile {
    */
   void recover(String node, List<Segment> log, LogPosition durable, Optional<Installed> snapshot)
       throws IOException {
-    if (isIntact()) {
+    if (isIntact(read())) {
       return;
     }
     List<LogEntryProto> entries = configurations(log);
-    Optional<byte[]> applied =
+    Optional<Bytes> applied =
         entries.stream()
             .filter(entry -> entry.getIndex() <= durable.index())
             .reduce((earlier, later) -> later)
-            .map(LogEntryProto::toByteArray);
-    boolean isComplete = log.isEmpty() ? durable.index() < 0 : log.get(0).first() == 0;
-    if (applied.isEmpty() && !isComplete) {
-      if (entries.isEmpty() && snapshot.isEmpty()) {
-        throw DamagedLogException.in(
-            current,
-            file.getFileName() + ", which lists the cluster's nodes, is missing or unreadable");
-      }
-      applied = snapshot.map(it -> it.configuration().unsafeArray()).filter(it -> it.length > 0);
-    }
+            .map(entry -> Bytes.wrap(entry.toByteArray()))
+            .or(() -> snapshot.map(Installed::configuration).filter(ConfigurationFile::isIntact));
+    boolean isLost = isLost(durable);
     if (applied.isPresent()) {
-      DurableFiles.REAL.replace(file, applied.get());
-    } else if (!Files.deleteIfExists(file)) {
+      DurableFiles.REAL.replace(file, applied.get().unsafeArray());
+    } else if (isLost && entries.isEmpty()) {
+      throw DamagedLogException.in(file.getParent(), LOST);
+    } else if (!Files.deleteIfExists(file) && !isLost) {
       // A node that has applied no configuration has no file.
       return;
     }
@@ -97,11 +119,17 @@ final class ConfigurationFile {
     }
   }
 
-  private boolean isIntact() throws IOException {
+  /** Every term begins with a configuration, so only an empty or a restored state has none. */
+  private boolean lacks(Bytes configuration, LogPosition state) throws IOException {
+    boolean isRestored = state.term() == RestoredLog.STATE_TERM && Marker.GROUP.exists(raft);
+    return !isIntact(configuration) && state.index() >= 0 && !isRestored;
+  }
+
+  private static boolean isIntact(Bytes configuration) {
     try {
-      LogEntryProto entry = LogEntryProto.parseFrom(Files.readAllBytes(file));
+      LogEntryProto entry = LogEntryProto.parseFrom(configuration.unsafeArray());
       return entry.getConfigurationEntry().getPeersCount() > 0;
-    } catch (NoSuchFileException | InvalidProtocolBufferException unusable) {
+    } catch (InvalidProtocolBufferException unreadable) {
       return false;
     }
   }

@@ -127,7 +127,7 @@ public final class RaftDirectory {
    * configuration entry.
    *
    * @param position the snapshot's log position
-   * @param configuration empty if the cluster still has its initial configuration
+   * @param configuration empty if the state is a restored one
    */
   record Installed(Path file, LogPosition position, Bytes configuration) {
     private static final Pattern NAME = Pattern.compile("installed_(\\d+)_(\\d+)");

@@ -115,10 +115,7 @@ public final class RaftLogChecker {
     if (followsIt || mayFollowIt || StaleSegments.contains(segments, durable)) {
       return segments;
     }
-    if (copy.configuration().length() > 0) {
-      DurableFiles.REAL.replace(
-          raft.resolve(group).resolve(CONFIGURATION), copy.configuration().unsafeArray());
-    }
+    new ConfigurationFile(raft, group).install(copy);
     // Delete the last file first: what a crash leaves must not look as if it followed the copy.
     for (int i = segments.size() - 1; i >= 0; i--) {
       Files.delete(segments.get(i).path());

@@ -38,9 +38,6 @@ import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -271,7 +268,7 @@ public final class RatisNode {
   /** The configuration of a log that has none yet. */
   private RaftPeer[] firstPeers() throws IOException {
     return settings.place() == ConsensusSettings.Place.FOUNDER
-            && !configurationFile().isLostAfterPurge(store.durable())
+            && !configurationFile().isLost(store.durable())
         ? ClusterConfiguration.firstPeers(settings.nodes(), self, RaftPeerRole.FOLLOWER)
         // A learner never stands for election, and knows no voters until a leader tells them.
         : ClusterConfiguration.firstPeers(List.of(settings.self()), self, RaftPeerRole.LISTENER);
@@ -498,14 +495,17 @@ public final class RatisNode {
 
   /**
    * The last Raft configuration entry applied here, for a peer that downloads a snapshot; empty if
-   * there is none.
+   * there is none yet.
+   *
+   * @throws UncheckedIOException if it is lost
    */
   public Bytes configuration() {
-    Path file = settings.raftDirectory().resolve(groupId.getUuid().toString());
+    // Ratis saves a configuration before the store applies its entry.
+    LogPosition applied = store.applied();
     try {
-      return Bytes.wrap(Files.readAllBytes(file.resolve(RaftLogChecker.CONFIGURATION)));
-    } catch (NoSuchFileException none) {
-      return Bytes.EMPTY;
+      Bytes configuration = configurationFile().read();
+      configurationFile().requireKnown(configuration, applied);
+      return configuration;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -534,6 +534,7 @@ public final class RatisNode {
 
   /** Writes a marker that the store may be a snapshot from a peer when it is next opened. */
   public void noteCopy(LogPosition position, Bytes configuration) throws IOException {
+    configurationFile().requireKnown(configuration, position);
     Installed.write(settings.raftDirectory(), position, configuration, store.durable());
   }
 

@@ -11,15 +11,18 @@ import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks what a start does with the log when the store is a copy of another node's. */
 final class InstalledTest {
   private static final String GROUP = RaftDirectory.groupId("test");
-  private static final Bytes NODES = Bytes.utf8("nodes");
+  private static final Bytes NODES = Bytes.wrap(LogFiles.configuration("n2"));
 
   @TempDir private Path raft;
   private LogFiles files;
@@ -27,6 +30,7 @@ final class InstalledTest {
   @BeforeEach
   void format() throws IOException {
     files = new LogFiles(raft.resolve(GROUP));
+    files.saveConfiguration();
   }
 
   private void check(long term, long durable) throws IOException {
@@ -57,23 +61,43 @@ final class InstalledTest {
     check(1, 50);
   }
 
+  /** Neither a leftover first segment nor a marker makes the first peers valid again. */
   @Test
-  void firstPeersAreOutdatedIfTheConfigurationIsLostAfterAPurge() throws IOException {
+  void firstPeersAreValidOnlyForAnEmptyOrARestoredState() throws IOException {
     ConfigurationFile file = new ConfigurationFile(raft, GROUP);
     LogPosition durable = new LogPosition(1, 50);
-    Written first = files.closed(0, 10);
+    files.closed(0, 10);
     files.open(51, 10);
-    assertThat(file.isLostAfterPurge(durable)).as("a whole log").isFalse();
-
-    Files.delete(first.file());
-    assertThat(file.isLostAfterPurge(durable)).isTrue();
-
-    files.saveConfiguration();
-    assertThat(file.isLostAfterPurge(durable)).as("an intact file").isFalse();
+    Installed.write(raft, durable, Bytes.EMPTY);
+    assertThat(file.isLost(durable)).as("an intact file").isFalse();
 
     Files.delete(configuration());
-    Installed.write(raft, durable, Bytes.EMPTY);
-    assertThat(file.isLostAfterPurge(durable)).as("a restored node").isFalse();
+    assertThat(file.isLost(durable)).isTrue();
+    assertThat(file.isLost(LogPosition.NONE)).as("an empty state").isFalse();
+
+    RaftDirectory.note(raft, GROUP);
+    assertThat(file.isLost(durable)).as("a restored state").isFalse();
+    assertThat(file.isLost(new LogPosition(2, 51))).as("after its first election").isTrue();
+  }
+
+  /** Earlier releases wrote such markers if the snapshot's source had lost its file. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 5})
+  void snapshotWithoutItsConfigurationIsRefused(int bytes) throws IOException {
+    Bytes lost = Bytes.wrap(Arrays.copyOf(NODES.unsafeArray(), bytes));
+    LogPosition position = new LogPosition(1, 50);
+    assertThatThrownBy(() -> new ConfigurationFile(raft, GROUP).requireKnown(lost, position))
+        .hasMessageContaining("raft-meta.conf");
+
+    Written old = files.open(0, 10, 10);
+    Installed.write(raft, position, lost);
+    assertThatThrownBy(() -> check(1, 50)).isInstanceOf(DamagedLogException.class);
+    assertThat(old.file()).exists();
+
+    Files.delete(old.file());
+    files.open(51, 10);
+    Files.delete(configuration());
+    assertThatThrownBy(() -> check(1, 50)).isInstanceOf(DamagedLogException.class);
   }
 
   @Test
@@ -104,7 +128,7 @@ final class InstalledTest {
 
     assertThat(logFiles()).isEqualTo(2);
     assertThat(open.file()).exists();
-    assertThat(configuration()).doesNotExist();
+    assertThat(configuration()).hasBinaryContent(LogFiles.configuration("n1"));
   }
 
   /** These entries were acknowledged, and the store has not flushed them yet. */
@@ -152,7 +176,6 @@ final class InstalledTest {
 
   @Test
   void onlyLatestInstallMarkerCountsUntilStorePassesIt() throws IOException {
-    files.saveConfiguration();
     Installed.write(raft, new LogPosition(1, 50), NODES);
     Installed.write(raft, new LogPosition(1, 60), NODES);
     assertThat(Installed.at(raft, new LogPosition(1, 50))).isEmpty();

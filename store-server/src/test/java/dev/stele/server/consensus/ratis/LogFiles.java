@@ -32,10 +32,14 @@ public final class LogFiles {
     Files.writeString(current.resolve("raft-meta"), "term=1\nvotedFor=n1\n");
   }
 
-  void saveConfiguration() throws IOException {
+  static byte[] configuration(String peer) {
     LogEntryProto.Builder entry = LogEntryProto.newBuilder().setTerm(1);
-    entry.getConfigurationEntryBuilder().addPeersBuilder().setAddress("n1");
-    Files.write(current.resolve("raft-meta.conf"), entry.build().toByteArray());
+    entry.getConfigurationEntryBuilder().addPeersBuilder().setAddress(peer);
+    return entry.build().toByteArray();
+  }
+
+  void saveConfiguration() throws IOException {
+    Files.write(current.resolve("raft-meta.conf"), configuration("n1"));
   }
 
   Path current() {
