@@ -124,8 +124,7 @@
     <snakeyaml.version>2.7</snakeyaml.version>
     <!-- 3.x is built on Jackson 3. -->
     <json-schema-validator.version>2.0.8</json-schema-validator.version>
-    <!-- 1.9 refuses large patterns that earlier releases have stored in schemas. PatternSize limits them instead. -->
-    <re2j.version>1.8</re2j.version>
+    <re2j.version>1.9</re2j.version>
     <bucket4j.version>8.24.0</bucket4j.version>
     <nimbus-jose-jwt.version>10.11.2</nimbus-jose-jwt.version>
     <!-- The starter supports Boot 3, so it is compiled against these, and against Boot 4's health types. -->

@@ -86,14 +86,13 @@ public final class JsonSchemaValidator {
   }
 
   /**
-   * Compiles a schema that may be in use. Earlier releases did not limit patterns, so this refuses
-   * only those that cannot fit in the heap.
+   * Compiles a schema that may be in use, and so does not limit the memory of its patterns.
    *
    * @throws BadJsonException if {@code text} is not JSON, not a schema, or a schema that can't be
    *     used. The message follows the name of the field
    */
   public static JsonSchemaValidator compile(String text) throws BadJsonException {
-    return compile(text, Runtime.getRuntime().maxMemory());
+    return compile(text, SchemaPatterns.UNLIMITED);
   }
 
   static JsonSchemaValidator compile(String text, long maxPatternBytes) throws BadJsonException {
@@ -119,7 +118,7 @@ public final class JsonSchemaValidator {
       // Detects a schema that recurses infinitely regardless of the body.
       evaluate(schema, NullNode.getInstance(), 0, () -> true);
       return new JsonSchemaValidator(
-          schema, (long) CompiledSchemas.BYTES_PER_CHAR * text.length() + patterns.bytes());
+          schema, (long) CompiledSchemas.BYTES_PER_CHAR * text.length() + patterns.loaded());
     } catch (SchemaException e) {
       throw new BadJsonException("cannot be used: " + e.getMessage());
     } catch (BoundedEvaluation.TooMuchException e) {

@@ -27,6 +27,7 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import io.github.bucket4j.Bucket;
 import io.github.bucket4j.ConsumptionProbe;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -142,8 +143,12 @@ public final class WriteAdmission {
         continue;
       }
       if (put.kind().equals(KindNames.KIND)) {
-        // The check compiles the new policy's schema. Even a short one can take much memory.
-        return Effort.MUCH;
+        // The check compiles the schema of the new policy. Even a short pattern can be large.
+        if (new String(put.body().unsafeArray(), StandardCharsets.UTF_8).contains("pattern")) {
+          return Effort.MUCH;
+        }
+        bytes += (long) put.body().length() * CompiledSchemas.BYTES_PER_CHAR;
+        continue;
       }
       Optional<KnownKind> kind = kinds.find(put.kind());
       if (kind.isPresent() && kind.get().policy().bodyType() == BodyType.JSON) {

@@ -115,7 +115,6 @@ final class JsonBodiesTest {
         "{\"properties\":7}                   | is not a valid JSON Schema: at /properties",
         "{\"minimum\":\"x\"}                  | is not a valid JSON Schema: at /minimum",
         "{\"pattern\":\"(a\"}                 | cannot be used",
-        "{\"pattern\":\"((a{1000}){1000}){1000}\"} | its patterns need more than",
         "{\"pattern\":\"(?=a)\"}              | cannot be used",
         "{\"$ref\":\"#/$defs/none\"}          | cannot be used",
         "{\"$ref\":\"https://example.com/x\"} | cannot be used",

@@ -7,84 +7,131 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import com.networknt.schema.SchemaException;
 import dev.stele.server.admission.JsonSchemaValidator.BadJsonException;
 import dev.stele.server.admission.JsonSchemaValidator.CompiledSchemas;
 import dev.stele.server.core.model.Bytes;
+import java.util.List;
 import java.util.stream.IntStream;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
-import net.jqwik.api.Assume;
 import net.jqwik.api.ForAll;
+import net.jqwik.api.From;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.Timeout.ThreadMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.opentest4j.TestAbortedException;
 
-/** The memory of a schema's patterns is limited, and known before they are compiled. */
+/** The memory of a schema's patterns is limited, and stored patterns keep working. */
 final class SchemaPatternsTest {
   private static final long MIB = 1 << 20;
 
-  @Property(tries = 5_000)
-  void estimateIsNeverBelowTheCompiledSize(@ForAll("patterns") String pattern) {
-    double estimate = PatternSize.instructions(pattern);
-    Assume.that(estimate < 100_000);
-    int size;
-    try {
-      size = Pattern.compile(pattern).programSize();
-    } catch (PatternSyntaxException invalid) {
-      size = 0;
-    }
-    Assume.that(size > 0);
-
-    assertThat(estimate).isGreaterThanOrEqualTo(size);
+  @ParameterizedTest
+  @ValueSource(strings = {"((a{1000}){1000}){1000}", "^(.{0,255}\\\\n){0,1000}$"})
+  void newSchemaWithAnOversizedPatternIsRefused(String pattern) {
+    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema(pattern), 64 * MIB))
+        .isInstanceOf(BadJsonException.class)
+        .hasMessageContaining("a pattern is too large");
   }
 
-  /** Fragments whose meaning depends on their neighbors, inside of repeated groups and classes. */
+  @Test
+  void oversizedPatternOfAnEarlierReleaseStillValidates() throws BadJsonException {
+    JsonSchemaValidator lines = JsonSchemaValidator.compile(schema("^(.{0,255}\\\\n){0,1000}$"));
+    String line = "x".repeat(255) + "\\n";
+
+    assertThat(lines.violation(text(line.repeat(1000)))).isEmpty();
+    assertThat(lines.violation(text(line.repeat(1000) + "\\n"))).isPresent();
+    assertThat(lines.violation(text("x" + line))).isPresent();
+    assertThat(lines.violation(text("half a line"))).isPresent();
+  }
+
+  @Test
+  void backtrackingOfAnOversizedPatternIsLimited() {
+    assertThatThrownBy(() -> new OversizedPattern("^(a{0,255}){0,1000}b").matches("a".repeat(99)))
+        .hasMessageContaining("Lower its repeat counts");
+  }
+
+  @Property(tries = 3_000)
+  void oversizedPatternMatchesAsRe2Does(
+      @ForAll("patterns") String expression,
+      @ForAll @Size(20) List<@From("values") String> values) {
+    Pattern original;
+    OversizedPattern oversized;
+    try {
+      original = Pattern.compile(expression);
+      oversized = new OversizedPattern(expression);
+    } catch (PatternSyntaxException | SchemaException refused) {
+      // jqwik fails the property if most tries end here.
+      throw new TestAbortedException("refused", refused);
+    }
+    for (String value : values) {
+      assertThat(oversized.matches(value)).as(value).isEqualTo(original.matcher(value).find());
+    }
+  }
+
+  @Provide
+  Arbitrary<String> values() {
+    return Arbitraries.strings().withChars("abAéÉ4 $[]\\&:-\n\r").ofMaxLength(3);
+  }
+
+  /** Fragments whose meaning depends on their neighbors, inside of groups and classes. */
   @Provide
   Arbitrary<String> patterns() {
     String fragments =
-        "a b 4 ! - ^ $ . : , | ( ) [ ] { } * + ? 😀 (?i) (?: (?P<n> [^ [:alpha:] :] \\ \\Q \\E \\( \\)"
-            + " \\] \\d \\b \\pL \\p{Greek} \\x41 \\x{41} \\101 {0} {00} {7} {7,} {0,7} {3,7} {,7} {07}";
+        "a é 4 - ^ $ . & | [ ] * + ? (?i) (?s) (?m) [^ [:alpha:] \\\\ \\[ \\] \\$ \\n \\d \\w \\s \\pL"
+            + " \\x41 \\101 \\Q \\E {2} {0,2}";
     Arbitrary<String> fragment = Arbitraries.of(fragments.split(" ", -1));
-    Arbitrary<String> frame =
-        Arbitraries.of("#", "#", "(#)", "(#){9}", "(?:#){2,9}", "[#]", "[#]{9}");
+    Arbitrary<String> frame = Arbitraries.of("#", "^#$", "(#)", "(?:#){0,2}", "[#]", "[#]+");
     return Arbitraries.recursive(
         () -> fragment,
         inner ->
             Arbitraries.oneOf(inner, fragment)
                 .list()
-                .ofMaxSize(4)
+                .ofMaxSize(3)
                 .flatMap(parts -> frame.map(it -> it.replace("#", String.join("", parts)))),
         1,
-        3);
+        2);
   }
 
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$",
-        "^([a-z0-9-]{1,63}\\.){1,127}$",
-        "^(.{0,255}\\n){0,100}$",
-        "[({]{1000}\\({1000}\\Q){1000}\\E{1000}",
-        "(a{100})(?i)\\Q\\E{100}",
-        "[!-[:alpha:](a{100}){100}]",
-        "(a{100}[!-\\x41-[:alpha:])(]){100}"
-      })
-  void estimateIsCloseToTheCompiledSize(String pattern) {
-    double size = Pattern.compile(pattern).programSize();
-
-    assertThat(PatternSize.instructions(pattern)).isBetween(size, 1.5 * size);
-  }
-
-  /** It has over 500,000 instructions, which RE2/J 1.9 refuses. */
+  /** RE2/J 1.8 never returns from compiling it. */
   @Test
-  void largePatternOfAnEarlierReleaseStillValidates() throws BadJsonException {
-    JsonSchemaValidator schema =
-        JsonSchemaValidator.compile("{\"pattern\":\"^(.{0,255}\\\\n){0,1000}$\"}", 64 * MIB);
+  @Timeout(value = 30, threadMode = ThreadMode.SEPARATE_THREAD)
+  void wideRangeCanIgnoreCase() throws BadJsonException {
+    String pattern = "(?i)^[a-z\\\\x{a0}-\\\\x{d7ff}]+$";
 
-    assertThat(schema.violation(Bytes.utf8("\"a line\\n\""))).isEmpty();
-    assertThat(schema.violation(Bytes.utf8("\"half a line\""))).isPresent();
+    assertThat(JsonSchemaValidator.compile(schema(pattern)).violation(text("Aé"))).isEmpty();
+  }
+
+  @Test
+  void valuesOfTheFormatRegexAreNotKept() throws BadJsonException {
+    String schema =
+        "{\"$schema\":\"http://json-schema.org/draft-07/schema#\",\"format\":\"regex\"}";
+    JsonSchemaValidator regex = JsonSchemaValidator.compile(schema, 4 * MIB);
+
+    for (int i = 0; i < 10; i++) {
+      assertThat(regex.violation(text(i + "(a{1000}){12}"))).isEmpty();
+    }
+    assertThat(regex.violation(text("(a"))).isPresent();
+    assertThat(JsonSchemaValidator.compile(schema).violation(text("\\\\pL".repeat(80_000))))
+        .isPresent();
+  }
+
+  @Test
+  void patternBehindManyReferencesCountsTowardTheLimit() {
+    String links =
+        IntStream.range(0, 60)
+            .mapToObj(i -> "\"" + i + "\":{\"items\":{\"$ref\":\"#/$defs/" + (i + 1) + "\"}},")
+            .collect(joining());
+    String schema =
+        "{\"$defs\":{" + links + "\"60\":" + patternsOfOneMib(5) + "},\"$ref\":\"#/$defs/0\"}";
+
+    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema, 4 * MIB))
+        .hasMessageContaining("its patterns need more than 4 MiB");
   }
 
   @Test
@@ -96,11 +143,10 @@ final class SchemaPatternsTest {
         .hasMessageContaining("its patterns need more than 4 MiB");
   }
 
-  @Test
-  void unicodeClassesCountTowardTheLimit() {
-    String schema = "{\"pattern\":\"" + "\\\\pL".repeat(2_000) + "\"}";
-
-    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema, 4 * MIB))
+  @ParameterizedTest
+  @ValueSource(strings = {"\\\\pL", "(.)"})
+  void unicodeClassesAndGroupsCountTowardTheLimit(String part) {
+    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema(part.repeat(1_000)), 4 * MIB))
         .hasMessageContaining("its patterns need more than 4 MiB");
   }
 
@@ -110,8 +156,7 @@ final class SchemaPatternsTest {
     String schema =
         "{\"$defs\":{\"a\":" + patternsOfOneMib(1) + "},\"allOf\":[" + references + "{}]}";
 
-    assertThat(JsonSchemaValidator.compile(schema, 4 * MIB).violation(Bytes.utf8("\"b\"")))
-        .isPresent();
+    assertThat(JsonSchemaValidator.compile(schema, 4 * MIB).violation(text("b"))).isPresent();
   }
 
   @Test
@@ -128,18 +173,25 @@ final class SchemaPatternsTest {
   @Test
   void patternThatOverflowsTheStackGetsAnError() throws BadJsonException {
     String nested = "(".repeat(30_000) + "a" + ")".repeat(30_000);
-    assertThatThrownBy(() -> JsonSchemaValidator.compile("{\"pattern\":\"" + nested + "\"}"))
+    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema(nested)))
         .isInstanceOf(BadJsonException.class)
         .hasMessageContaining("too many nested groups");
 
-    JsonSchemaValidator optional =
-        JsonSchemaValidator.compile("{\"pattern\":\"((a?){1000}){50}\"}");
-    assertThat(optional.violation(Bytes.utf8("\"a\""))).get().asString().contains("optional parts");
+    JsonSchemaValidator optional = JsonSchemaValidator.compile(schema("((a?){1000}){50}"));
+    assertThat(optional.violation(text("a"))).get().asString().contains("optional parts");
+  }
+
+  private static String schema(String pattern) {
+    return "{\"pattern\":\"" + pattern + "\"}";
+  }
+
+  private static Bytes text(String value) {
+    return Bytes.utf8('"' + value + '"');
   }
 
   private static String patternsOfOneMib(int count) {
     return IntStream.range(0, count)
-        .mapToObj(i -> "{\"pattern\":\"" + i + "(a{1000}){12}\"}")
+        .mapToObj(i -> schema(i + "(a{1000}){12}"))
         .collect(joining(",", "{\"allOf\":[", "]}"));
   }
 }

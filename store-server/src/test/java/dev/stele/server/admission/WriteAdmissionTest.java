@@ -151,13 +151,14 @@ final class WriteAdmissionTest {
   void patternLimitAppliesOnlyToASchemaThatIsNotStored() {
     KindPolicy policy = json("{\"pattern\":\"((a{1000}){1000}){1000}\"}");
     Put set = DecidingStore.setPolicy("deploys", policy);
-    assertThat(effort(set)).as("schemas are compiled one at a time").isEqualTo(Effort.MUCH);
+    assertThat(effort(set)).as("patterns are compiled one at a time").isEqualTo(Effort.MUCH);
     assertRefused(set, Reason.INVALID_FIELD, "body.json_schema");
 
     kinds.set("deploys", policy);
 
     assertAdmitted(set);
-    assertRefused(put("deploys/a", "{}"), Reason.INVALID_FIELD, "body");
+    assertAdmitted(put("deploys/a", "{}"));
+    assertRefused(put("deploys/a", "\"a\""), Reason.INVALID_FIELD, "body");
   }
 
   private Effort effort(Command command) {
