@@ -380,7 +380,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     return raft.cachedLogBytes() + proposer.inFlightBytes();
   }
 
-  /** Raft's entry of the last configuration that was applied here; blocks on the disk. */
+  /** Raft's entry of the last configuration that was applied here. */
   @Override
   public Bytes configuration() {
     return raft.configuration();

@@ -165,7 +165,7 @@ final class CatchUpTest {
 
   /** Otherwise the node would keep its own configuration, and miss changes of membership. */
   @Test
-  void snapshotComesFromANodeThatHasItsConfiguration() throws Exception {
+  void snapshotHasItsConfigurationIfEverySourceLostTheFile() throws Exception {
     int source = cluster.awaitLeader(SOON);
     int successor = (source + 2) % 3;
     int away = (source + 1) % 3;
@@ -181,12 +181,14 @@ final class CatchUpTest {
     write(successor, "config/while", MANY);
     await().atMost(SOON).untilAsserted(() -> assertThat(logBytes(successor)).isLessThan(6 << 20));
     awaitAsFarAs(successor, source);
+    byte[] current = Files.readAllBytes(configuration(source));
     Files.delete(configuration(source));
+    Files.delete(configuration(successor));
 
     cluster.restart(away);
 
     awaitAsFarAs(successor, away);
-    assertThat(Files.readAllBytes(configuration(away))).isNotEqualTo(earlier);
+    assertThat(Files.readAllBytes(configuration(away))).isEqualTo(current).isNotEqualTo(earlier);
   }
 
   private Path configuration(int node) throws IOException {

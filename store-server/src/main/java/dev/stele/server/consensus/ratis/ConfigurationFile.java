@@ -61,7 +61,7 @@ final class ConfigurationFile {
   void requireKnown(Bytes configuration, LogPosition snapshot) throws IOException {
     if (lacks(configuration, snapshot)) {
       throw new IOException(
-          "that node's " + LOST + ". It writes the file again after 'stele cluster transfer'");
+          "that node's " + LOST + ". Let the leader change, and then restart that node");
     }
   }
 

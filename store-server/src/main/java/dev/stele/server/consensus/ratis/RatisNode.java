@@ -284,6 +284,7 @@ public final class RatisNode {
     try {
       String group = groupId.getUuid().toString();
       new RaftLogChecker(settings.selfId(), settings.raftDirectory(), group, store.durable()).run();
+      stateMachine.startWith(configurationFile().read());
       RaftDirectory.forgetFirstPeers(settings.raftDirectory(), group);
       stateMachine.afterApply(new AppliedEntryEvictor(division));
       server.start();
@@ -500,10 +501,10 @@ public final class RatisNode {
    * @throws UncheckedIOException if it is lost
    */
   public Bytes configuration() {
-    // Ratis saves a configuration before the store applies its entry.
+    // Ratis reports a configuration before the store applies its entry.
     LogPosition applied = store.applied();
+    Bytes configuration = stateMachine.configuration();
     try {
-      Bytes configuration = configurationFile().read();
       configurationFile().requireKnown(configuration, applied);
       return configuration;
     } catch (IOException e) {

@@ -7,6 +7,7 @@ import dev.stele.server.consensus.entry.DecodedEntry;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
@@ -26,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -72,6 +74,7 @@ final class StoreStateMachine extends BaseStateMachine {
 
   private volatile Optional<SnapshotInfo> snapshot = Optional.empty();
   private volatile boolean broken;
+  private volatile Bytes configuration = Bytes.EMPTY;
   private volatile Consumer<LogEntryProto> afterApply = entry -> {};
 
   StoreStateMachine(
@@ -174,6 +177,21 @@ final class StoreStateMachine extends BaseStateMachine {
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
     afterApply.accept(entry);
     return APPLIED;
+  }
+
+  /** The entry of the last configuration that was applied; empty if none is known. */
+  Bytes configuration() {
+    return configuration;
+  }
+
+  void startWith(Bytes savedConfiguration) {
+    configuration = savedConfiguration;
+  }
+
+  @Override
+  public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto nodes) {
+    LogEntryProto.Builder entry = LogEntryProto.newBuilder().setTerm(term).setIndex(index);
+    configuration = Bytes.wrap(entry.setConfigurationEntry(nodes).build().toByteArray());
   }
 
   /** Configuration entries change no fact, but the applied position must not stop at them. */
