@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.admission;
 
-import com.google.re2j.Pattern;
-import com.google.re2j.PatternSyntaxException;
 import com.networknt.schema.SchemaException;
 import com.networknt.schema.regex.RegularExpression;
 import com.networknt.schema.regex.RegularExpressionFactory;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Compiles the patterns of one schema with RE2/J, which matches in linear time, and limits their
@@ -15,7 +15,10 @@ import java.util.Map;
  * Thread-safe.
  */
 final class SchemaPatterns implements RegularExpressionFactory {
-  /** The limit of a stored schema: earlier releases had none. */
+  /**
+   * For a stored schema, because earlier releases had no limit. A pattern must still fit in the
+   * heap.
+   */
   static final long UNLIMITED = Long.MAX_VALUE;
 
   /** Measured: up to 64 bytes in the program, and 24 in its matcher. */
@@ -58,7 +61,7 @@ final class SchemaPatterns implements RegularExpressionFactory {
       throw new SchemaException(
           "a pattern has more than " + MAX_UNICODE_CLASSES + " Unicode classes");
     }
-    RegularExpression unused = new SchemaPatterns(maxBytes).keep(expression);
+    Optional<CompiledPattern> unused = withinStack(() -> CompiledPattern.of(expression, 0));
     return value -> keep(expression).matches(value);
   }
 
@@ -68,24 +71,13 @@ final class SchemaPatterns implements RegularExpressionFactory {
 
   private RegularExpression compile(String expression) {
     charge(BYTES_PER_UNICODE_CLASS * unicodeClasses(expression));
-    RegularExpression matcher;
-    try {
-      Pattern pattern = Pattern.compile(expression);
-      long groupBytes = (long) BYTES_PER_INSTRUCTION_AND_GROUP * pattern.groupCount();
-      charge(pattern.programSize() * (BYTES_PER_INSTRUCTION + groupBytes));
-      matcher = value -> pattern.matcher(value).find();
-    } catch (PatternSyntaxException e) {
-      if (!e.getDescription().equals("expression too large")) {
-        throw e;
-      }
-      if (maxBytes != UNLIMITED) {
-        throw OversizedPattern.refusal();
-      }
-      matcher = new OversizedPattern(expression);
-    } catch (StackOverflowError e) {
-      throw tooDeep();
-    }
-    return withinStack(matcher);
+    long available = Math.min(maxBytes - bytes, Runtime.getRuntime().maxMemory());
+    int limit = (int) Math.min(available / BYTES_PER_INSTRUCTION, Integer.MAX_VALUE);
+    CompiledPattern pattern =
+        withinStack(() -> CompiledPattern.of(expression, limit)).orElseThrow(this::tooLarge);
+    long groupBytes = (long) BYTES_PER_INSTRUCTION_AND_GROUP * pattern.groups();
+    charge(pattern.instructions() * (BYTES_PER_INSTRUCTION + groupBytes));
+    return value -> withinStack(() -> pattern.matcher().matches(value));
   }
 
   private static long unicodeClasses(String expression) {
@@ -94,27 +86,25 @@ final class SchemaPatterns implements RegularExpressionFactory {
 
   private void charge(long needed) {
     if (needed > maxBytes - bytes) {
-      throw new SchemaException(
-          "its patterns need more than "
-              + (maxBytes >> 20)
-              + " MiB of memory. Use lower repeat counts and fewer groups, or raise the heap");
+      throw tooLarge();
     }
     bytes += needed;
   }
 
-  private static RegularExpression withinStack(RegularExpression matcher) {
-    return value -> {
-      try {
-        return matcher.matches(value);
-      } catch (StackOverflowError e) {
-        throw tooDeep();
-      }
-    };
+  private SchemaException tooLarge() {
+    return new SchemaException(
+        "its patterns need more than "
+            + (Math.min(maxBytes, Runtime.getRuntime().maxMemory()) >> 20)
+            + " MiB of memory. Lower their repeat counts, write groups as (?:...), or raise the heap");
   }
 
   /** RE2/J recurses for each nested group, and for each optional part in a row. */
-  private static SchemaException tooDeep() {
-    return new SchemaException(
-        "a pattern has too many nested groups or optional parts. Simplify it");
+  private static <T> T withinStack(Supplier<T> action) {
+    try {
+      return action.get();
+    } catch (StackOverflowError e) {
+      throw new SchemaException(
+          "a pattern has too many nested groups or optional parts. Simplify it");
+    }
   }
 }

@@ -5,97 +5,41 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.re2j.Pattern;
-import com.google.re2j.PatternSyntaxException;
-import com.networknt.schema.SchemaException;
 import dev.stele.server.admission.JsonSchemaValidator.BadJsonException;
 import dev.stele.server.admission.JsonSchemaValidator.CompiledSchemas;
 import dev.stele.server.core.model.Bytes;
-import java.util.List;
 import java.util.stream.IntStream;
-import net.jqwik.api.Arbitraries;
-import net.jqwik.api.Arbitrary;
-import net.jqwik.api.ForAll;
-import net.jqwik.api.From;
-import net.jqwik.api.Property;
-import net.jqwik.api.Provide;
-import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.Timeout.ThreadMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.opentest4j.TestAbortedException;
 
 /** The memory of a schema's patterns is limited, and stored patterns keep working. */
 final class SchemaPatternsTest {
   private static final long MIB = 1 << 20;
 
   @ParameterizedTest
-  @ValueSource(strings = {"((a{1000}){1000}){1000}", "^(.{0,255}\\\\n){0,1000}$"})
-  void newSchemaWithAnOversizedPatternIsRefused(String pattern) {
-    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema(pattern), 64 * MIB))
+  @ValueSource(ints = {4, 64})
+  void nestedRepeatsAreRefusedBeforeTheyFillTheHeap(int mib) {
+    assertThatThrownBy(
+            () -> JsonSchemaValidator.compile(schema("((a{1000}){1000}){1000}"), mib * MIB))
         .isInstanceOf(BadJsonException.class)
-        .hasMessageContaining("a pattern is too large");
+        .hasMessageContaining("its patterns need more than " + mib + " MiB");
   }
 
-  @Test
-  void oversizedPatternOfAnEarlierReleaseStillValidates() throws BadJsonException {
-    JsonSchemaValidator lines = JsonSchemaValidator.compile(schema("^(.{0,255}\\\\n){0,1000}$"));
-    String line = "x".repeat(255) + "\\n";
+  /** It has 602,000 instructions. The JDK's engine overflows the stack at 50 lines. */
+  @ParameterizedTest
+  @ValueSource(longs = {80 * MIB, SchemaPatterns.UNLIMITED})
+  void patternAboveTheLimitOfRe2jValidates(long maxBytes) throws BadJsonException {
+    JsonSchemaValidator lines =
+        JsonSchemaValidator.compile(schema("^(?:(?:[^;\\\\n]|;;){0,120}\\\\n){0,1000}$"), maxBytes);
+    String line = "x".repeat(120) + "\\n";
 
     assertThat(lines.violation(text(line.repeat(1000)))).isEmpty();
     assertThat(lines.violation(text(line.repeat(1000) + "\\n"))).isPresent();
     assertThat(lines.violation(text("x" + line))).isPresent();
     assertThat(lines.violation(text("half a line"))).isPresent();
-  }
-
-  @Test
-  void backtrackingOfAnOversizedPatternIsLimited() {
-    assertThatThrownBy(() -> new OversizedPattern("^(a{0,255}){0,1000}b").matches("a".repeat(99)))
-        .hasMessageContaining("Lower its repeat counts");
-  }
-
-  @Property(tries = 3_000)
-  void oversizedPatternMatchesAsRe2Does(
-      @ForAll("patterns") String expression,
-      @ForAll @Size(20) List<@From("values") String> values) {
-    Pattern original;
-    OversizedPattern oversized;
-    try {
-      original = Pattern.compile(expression);
-      oversized = new OversizedPattern(expression);
-    } catch (PatternSyntaxException | SchemaException refused) {
-      // jqwik fails the property if most tries end here.
-      throw new TestAbortedException("refused", refused);
-    }
-    for (String value : values) {
-      assertThat(oversized.matches(value)).as(value).isEqualTo(original.matcher(value).find());
-    }
-  }
-
-  @Provide
-  Arbitrary<String> values() {
-    return Arbitraries.strings().withChars("abAéÉ4 $[]\\&:-\n\r").ofMaxLength(3);
-  }
-
-  /** Fragments whose meaning depends on their neighbors, inside of groups and classes. */
-  @Provide
-  Arbitrary<String> patterns() {
-    String fragments =
-        "a é 4 - ^ $ . & | [ ] * + ? (?i) (?s) (?m) [^ [:alpha:] \\\\ \\[ \\] \\$ \\n \\d \\w \\s \\pL"
-            + " \\x41 \\101 \\Q \\E {2} {0,2}";
-    Arbitrary<String> fragment = Arbitraries.of(fragments.split(" ", -1));
-    Arbitrary<String> frame = Arbitraries.of("#", "^#$", "(#)", "(?:#){0,2}", "[#]", "[#]+");
-    return Arbitraries.recursive(
-        () -> fragment,
-        inner ->
-            Arbitraries.oneOf(inner, fragment)
-                .list()
-                .ofMaxSize(3)
-                .flatMap(parts -> frame.map(it -> it.replace("#", String.join("", parts)))),
-        1,
-        2);
   }
 
   /** RE2/J 1.8 never returns from compiling it. */
@@ -116,6 +60,7 @@ final class SchemaPatternsTest {
     for (int i = 0; i < 10; i++) {
       assertThat(regex.violation(text(i + "(a{1000}){12}"))).isEmpty();
     }
+    assertThat(regex.violation(text("((a{1000}){1000}){1000}"))).isEmpty();
     assertThat(regex.violation(text("(a"))).isPresent();
     assertThat(JsonSchemaValidator.compile(schema).violation(text("\\\\pL".repeat(80_000))))
         .isPresent();

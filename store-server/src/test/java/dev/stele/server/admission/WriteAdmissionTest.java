@@ -149,7 +149,8 @@ final class WriteAdmissionTest {
 
   @Test
   void patternLimitAppliesOnlyToASchemaThatIsNotStored() {
-    KindPolicy policy = json("{\"pattern\":\"((a{1000}){1000}){1000}\"}");
+    // Its estimate exceeds any heap, but a short value needs little of that.
+    KindPolicy policy = json("{\"pattern\":\"^(?:" + "(a)".repeat(10_000) + "){10}$\"}");
     Put set = DecidingStore.setPolicy("deploys", policy);
     assertThat(effort(set)).as("patterns are compiled one at a time").isEqualTo(Effort.MUCH);
     assertRefused(set, Reason.INVALID_FIELD, "body.json_schema");
