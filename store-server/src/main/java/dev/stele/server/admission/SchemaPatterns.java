@@ -7,6 +7,9 @@ import com.networknt.schema.regex.RegularExpressionFactory;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
@@ -32,6 +35,8 @@ final class SchemaPatterns implements RegularExpressionFactory {
 
   /** RE2/J limits the instructions of one pattern, but not these. */
   private static final int MAX_UNICODE_CLASSES = 4096;
+
+  private static final int STACK_BYTES = 16 << 20;
 
   private final long maxBytes;
 
@@ -74,7 +79,7 @@ final class SchemaPatterns implements RegularExpressionFactory {
     long available = Math.min(maxBytes - bytes, Runtime.getRuntime().maxMemory());
     int limit = (int) Math.min(available / BYTES_PER_INSTRUCTION, Integer.MAX_VALUE);
     CompiledPattern pattern =
-        withinStack(() -> CompiledPattern.of(expression, limit)).orElseThrow(this::tooLarge);
+        onLargeStack(() -> CompiledPattern.of(expression, limit)).orElseThrow(this::tooLarge);
     long groupBytes = (long) BYTES_PER_INSTRUCTION_AND_GROUP * pattern.groups();
     charge(pattern.instructions() * (BYTES_PER_INSTRUCTION + groupBytes));
     return value -> withinStack(() -> pattern.matcher().matches(value));
@@ -96,6 +101,16 @@ final class SchemaPatterns implements RegularExpressionFactory {
         "its patterns need more than "
             + (Math.min(maxBytes, Runtime.getRuntime().maxMemory()) >> 20)
             + " MiB of memory. Lower their repeat counts, write groups as (?:...), or raise the heap");
+  }
+
+  /** On a default stack, {@code (.{0,300}\n){0,1000}} compiles only in some states of the JIT. */
+  private static <T> T onLargeStack(Supplier<T> action) {
+    Executor thread = task -> new Thread(null, task, "stele-pattern", STACK_BYTES).start();
+    try {
+      return CompletableFuture.supplyAsync(() -> withinStack(action), thread).join();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof RuntimeException cause ? cause : e;
+    }
   }
 
   /** RE2/J recurses for each nested group, and for each optional part in a row. */

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.stele.server.admission.JsonSchemaValidator.BadJsonException;
 import dev.stele.server.admission.JsonSchemaValidator.CompiledSchemas;
 import dev.stele.server.core.model.Bytes;
+import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -116,12 +117,16 @@ final class SchemaPatternsTest {
   }
 
   @Test
-  void patternThatOverflowsTheStackGetsAnError() throws BadJsonException {
-    String nested = "(".repeat(30_000) + "a" + ")".repeat(30_000);
-    assertThatThrownBy(() -> JsonSchemaValidator.compile(schema(nested)))
-        .isInstanceOf(BadJsonException.class)
-        .hasMessageContaining("too many nested groups");
+  void deepPatternCompilesWhateverTheCallersStack() throws Exception {
+    FutureTask<JsonSchemaValidator> compiled =
+        new FutureTask<>(() -> JsonSchemaValidator.compile(schema("^(a{0,1000}b){0,300}$")));
+    new Thread(null, compiled, "small-stack", 256 << 10).start();
 
+    assertThat(compiled.get().violation(text("aab"))).isEmpty();
+  }
+
+  @Test
+  void matchThatOverflowsTheStackGetsAnError() throws BadJsonException {
     JsonSchemaValidator optional = JsonSchemaValidator.compile(schema("((a?){1000}){50}"));
     assertThat(optional.violation(text("a"))).get().asString().contains("optional parts");
   }
