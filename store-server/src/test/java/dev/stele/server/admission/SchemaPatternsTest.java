@@ -10,6 +10,7 @@ import dev.stele.server.admission.JsonSchemaValidator.CompiledSchemas;
 import dev.stele.server.core.model.Bytes;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.Timeout.ThreadMode;
@@ -117,6 +118,7 @@ final class SchemaPatternsTest {
   }
 
   @Test
+  @Tag("integration")
   void deepPatternCompilesWhateverTheCallersStack() throws Exception {
     FutureTask<JsonSchemaValidator> compiled =
         new FutureTask<>(() -> JsonSchemaValidator.compile(schema("^(a{0,1000}b){0,300}$")));
