@@ -157,7 +157,7 @@ final class LifecycleDriver implements Lifecycle {
   private StartException withRefusedRequest(StartException cause, boolean isRequested) {
     return isRequested && !lastObjection.isEmpty()
         ? new StartException(
-            "%s The requested rejoin was refused: %s. Then request it again"
+            "%s The requested rejoin was refused, and is not retried: %s"
                 .formatted(cause.getMessage(), lastObjection),
             cause,
             cause.exitCode())
