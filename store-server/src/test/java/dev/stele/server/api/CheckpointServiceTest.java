@@ -12,6 +12,7 @@ import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.peer.v1.ReadCheckpointRequest;
 import dev.stele.proto.peer.v1.ReadCheckpointResponse;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.peer.CheckpointSender;
 import dev.stele.server.port.Alarm;
@@ -21,6 +22,7 @@ import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Manifest;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
@@ -28,6 +30,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -185,6 +188,21 @@ final class CheckpointServiceTest {
     node.alarms.raise(Alarm.CORRUPT, "a test says so");
     assertThat(Refused.by(() -> peer.openCheckpoint(open(0))).reason()).isEqualTo(Reason.CORRUPT);
     assertThat(Refused.by(() -> all(read(id, 0).build())).reason()).isEqualTo(Reason.CORRUPT);
+  }
+
+  @Test
+  void nodeServesNoCheckpointWhileItsConfigurationIsUnknown() {
+    Supplier<Bytes> known = node.configuration;
+    node.configuration =
+        () -> {
+          throw new UncheckedIOException(new IOException("the configuration is lost"));
+        };
+
+    assertThatThrownBy(() -> peer.openCheckpoint(open(0)))
+        .hasMessageContaining("no checkpoint: the configuration is lost");
+
+    node.configuration = known;
+    assertThat(peer.openCheckpoint(open(0)).getConfiguration().toByteArray()).containsExactly(7);
   }
 
   @Test

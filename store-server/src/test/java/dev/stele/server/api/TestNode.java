@@ -62,6 +62,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import javax.net.SocketFactory;
 
 /** A listener over a store in memory, with everything around it in the test's hands. */
@@ -92,6 +93,7 @@ final class TestNode implements AutoCloseable {
   /** Deadlines that the log was given, on the node's ticker. */
   final List<Long> proposalDeadlines = new ArrayList<>();
 
+  volatile Supplier<Bytes> configuration = () -> Bytes.wrap(new byte[] {7});
   volatile Checkpoints checkpoints =
       () -> {
         throw new IOException("there is none");
@@ -169,10 +171,7 @@ final class TestNode implements AutoCloseable {
             leases,
             REPORTS,
             new CheckpointSetup(
-                new DelegatingCheckpoints(),
-                () -> Bytes.wrap(new byte[] {7}),
-                1 << 30,
-                () -> copying),
+                new DelegatingCheckpoints(), () -> configuration.get(), 1 << 30, () -> copying),
             new PeerIdentity(id, SECRET),
             tls,
             accesses,
