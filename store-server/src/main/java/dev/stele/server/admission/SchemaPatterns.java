@@ -19,8 +19,8 @@ import java.util.function.Supplier;
  */
 final class SchemaPatterns implements RegularExpressionFactory {
   /**
-   * For a stored schema, because earlier releases had no limit. A pattern must still fit in the
-   * heap.
+   * For a stored schema, because earlier releases had no limit. The instructions of each pattern
+   * must still fit in the heap.
    */
   static final long UNLIMITED = Long.MAX_VALUE;
 
