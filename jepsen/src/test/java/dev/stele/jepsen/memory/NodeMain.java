@@ -101,6 +101,10 @@ public final class NodeMain {
         hoarded.clear();
         yield accounts();
       }
+      case "evictEvents" -> {
+        Registrations.evictEvents(node);
+        yield true;
+      }
       case "measure" -> measure();
       case "pause" -> {
         applying = new CompletableFuture<>();

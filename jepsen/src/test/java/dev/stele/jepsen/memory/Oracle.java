@@ -80,6 +80,7 @@ final class Oracle implements AutoCloseable {
    * not repeat. A first use may keep a few MiB, if its repeats together keep nothing more.
    */
   Optional<String> evaluate(Load load) {
+    evictEarlierEvents();
     Usage before = idle();
     Optional<String> fault = attempt(load);
     Usage warm = idle();
@@ -103,6 +104,17 @@ final class Oracle implements AutoCloseable {
   void injectFault() {
     Usage unused = idle();
     node.ask("hoard");
+  }
+
+  /**
+   * The event buffer overestimates some events more than others. If a load replaced those of
+   * earlier loads, the heap could grow while the buffer's account stays at its limit.
+   */
+  private void evictEarlierEvents() {
+    if (Usage.pool(idle().accounts(), "caches/events") > NOISE_BYTES / 2) {
+      node.ask("evictEvents");
+      idle = null;
+    }
   }
 
   private Usage idle() {

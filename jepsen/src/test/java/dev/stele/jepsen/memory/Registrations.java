@@ -11,6 +11,7 @@ import dev.stele.server.transport.call.RpcTable;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
@@ -25,6 +26,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -64,6 +66,18 @@ final class Registrations {
       Object pool = field(budget, "clients");
       return (Long) field(field(pool, "requests"), "used")
           + (Long) field(field(pool, "responses"), "used");
+    }
+  }
+
+  /** Empties the buffer of recent events, in the way that its readers may evict a revision. */
+  static void evictEvents(StoreServer node) {
+    Object buffer = field(reachable(node, named("WatchFeed")).get(0), "buffer");
+    AtomicReferenceArray<?> slots = (AtomicReferenceArray<?>) field(buffer, "slots");
+    for (int i = 0; i < slots.length(); i++) {
+      Object revision = slots.getAndSet(i, null);
+      if (revision != null) {
+        call(field(revision, "weight"), "release");
+      }
     }
   }
 
@@ -149,6 +163,16 @@ final class Registrations {
       return Objects.requireNonNull(read(object.getClass().getDeclaredField(name), object));
     } catch (NoSuchFieldException e) {
       throw new LinkageError(object.getClass() + " no longer has the field " + name, e);
+    }
+  }
+
+  private static void call(Object object, String name) {
+    try {
+      Method method = object.getClass().getDeclaredMethod(name);
+      method.setAccessible(true);
+      method.invoke(object);
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("cannot call " + name + " of " + object.getClass(), e);
     }
   }
 
