@@ -102,6 +102,8 @@ final class Oracle implements AutoCloseable {
 
   /** Makes the node hold unaccounted memory during the next load, and never again. */
   void injectFault() {
+    // A later eviction would measure a new baseline, which would include the fault.
+    evictEarlierEvents();
     Usage unused = idle();
     node.ask("hoard");
   }
