@@ -449,7 +449,7 @@ public final class LocalCluster implements AutoCloseable {
     place.running().set(OutsidePool.call(() -> StoreServer.start(config, options)));
   }
 
-  /** Drops all messages from one node to another, both Raft's and calls. */
+  /** Drops Raft's requests and new calls from one node to another. Calls in flight continue. */
   public void cut(int from, int to) {
     network.cut(id(from), id(to));
   }

@@ -215,7 +215,8 @@ final class LeaseFaultsTest {
     var waiting = follower.await(RawLeases.request("stranded", "b", TTL_MILLIS));
     await().atMost(SOON).until(() -> follower.waiters("stranded") == 1);
 
-    STORE.isolate(leader);
+    // Not isolated: it would step down, and might still respond to the call in flight.
+    STORE.pause(leader);
     assertThat(follower.renew("stranded", token).getTtlMillis()).isEqualTo(600_000);
     // Not the timeout of the connection, which comes many seconds later.
     assertThat(waiting)
