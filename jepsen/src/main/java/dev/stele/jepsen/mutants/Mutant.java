@@ -119,6 +119,12 @@ public enum Mutant {
   /** Long enough for two or three injections. */
   private static final Duration STRUCK = Duration.ofSeconds(30);
 
+  /**
+   * Long enough for five injections. Each may wait 15 s for leases to expire, and only some leave a
+   * former holder running.
+   */
+  private static final Duration WITH_PROCESSES = Duration.ofSeconds(90);
+
   private final String about;
 
   @SuppressWarnings("ImmutableEnumChecker") // Of List.of.
@@ -182,8 +188,13 @@ public enum Mutant {
   }
 
   private static CellPlan cell(List<Workloads> workloads, Faults fault, long seed) {
-    return new CellPlan(
-        CellPlan.MIN_NODES, workloads, fault, fault == Faults.NONE ? QUIET : STRUCK, seed);
+    Duration duration =
+        switch (fault) {
+          case NONE -> QUIET;
+          case PROCESSES -> WITH_PROCESSES;
+          default -> STRUCK;
+        };
+    return new CellPlan(CellPlan.MIN_NODES, workloads, fault, duration, seed);
   }
 
   /**
