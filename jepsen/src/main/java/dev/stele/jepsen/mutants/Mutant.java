@@ -85,7 +85,7 @@ public enum Mutant {
       Faults.ISOLATION),
   PREVIOUS_MISSING("a watch does not deliver the previous values", Workloads.WATCH, Faults.NONE),
   ENTRY_DECIDED_BLINDLY(
-      "commands of one log entry don't see each other's changes", Workloads.REGISTER, Faults.NONE),
+      "commands of one log entry don't see each other's changes", Workloads.COUNTER, Faults.NONE),
   UNKNOWN_TOLD_AS_FAILED(
       "a write that may have happened is reported as failed", Workloads.SET, Faults.DEAFNESS),
   RIGHTS_BY_LEADER(
