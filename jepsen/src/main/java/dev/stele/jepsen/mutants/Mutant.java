@@ -120,8 +120,8 @@ public enum Mutant {
   private static final Duration STRUCK = Duration.ofSeconds(30);
 
   /**
-   * Long enough for five injections. Each may wait 15 s for leases to expire, and only some leave a
-   * former holder running.
+   * Long enough for about four injections. Each may wait 15 s for leases to expire, and only some
+   * leave a former holder running.
    */
   private static final Duration WITH_PROCESSES = Duration.ofSeconds(90);
 
