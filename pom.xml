@@ -10,7 +10,7 @@
 
   <groupId>dev.stele</groupId>
   <artifactId>stele-parent</artifactId>
-  <version>1.2.0-SNAPSHOT</version>
+  <version>1.2.0</version>
   <packaging>pom</packaging>
 
   <name>Stele</name>
@@ -61,7 +61,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
     <!-- Fixed, so that two builds of one commit give the same bytes; moved at each release. -->
-    <project.build.outputTimestamp>2027-01-04T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-09T00:00:00Z</project.build.outputTimestamp>
     <!-- The tags that -Pci and -Plong add. CONTRIBUTING.md says which tests have them. -->
     <tests.left-out>integration,long</tests.left-out>
     <tests.simulations>1</tests.simulations>
