@@ -80,7 +80,11 @@ final class Console {
       assertThat(result.code())
           .as("%s%s", step, result.output())
           .isEqualTo(code.find() ? Integer.parseInt(code.group(1)) : 0);
-      assertThat(result.output()).as(step).containsPattern(expected(parts.group(2)));
+      // The shell can report an error and still exit with 0.
+      assertThat(result.output())
+          .as(step)
+          .containsPattern(expected(parts.group(2)))
+          .doesNotContain("bash: ");
     }
     return steps.size();
   }
