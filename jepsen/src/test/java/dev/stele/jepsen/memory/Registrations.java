@@ -155,7 +155,7 @@ final class Registrations {
         }
       }
     }
-    return values;
+    return Collections.unmodifiableList(values);
   }
 
   private static Object field(Object object, String name) {
