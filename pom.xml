@@ -10,7 +10,7 @@
 
   <groupId>dev.stele</groupId>
   <artifactId>stele-parent</artifactId>
-  <version>1.2.0</version>
+  <version>2.0.0-SNAPSHOT</version>
   <packaging>pom</packaging>
 
   <name>Stele</name>

@@ -10,7 +10,7 @@
   <version>1</version>
 
   <properties>
-    <stele.version>1.2.0</stele.version>
+    <stele.version>2.0.0-SNAPSHOT</stele.version>
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-cloud.version>2025.0.0</spring-cloud.version>
     <shedlock.version>6.10.0</shedlock.version>
