@@ -56,7 +56,6 @@
   </modules>
 
   <properties>
-    <!-- The build needs JDK 25. Its jars run on Java 17, because applications on that version embed them. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
@@ -104,6 +103,8 @@
     <!-- The one that this Ratis is built with. -->
     <ratis-thirdparty.version>1.1.0</ratis-thirdparty.version>
     <grpc.version>1.86.0</grpc.version>
+    <!-- Newer than the version that gRPC names, because the listeners need its security fixes. -->
+    <netty.version>4.2.22.Final</netty.version>
     <protobuf.version>4.37.1</protobuf.version>
     <google-common-protos.version>2.85.0</google-common-protos.version>
     <jagged.version>1.0.0</jagged.version>
@@ -283,6 +284,13 @@
         <groupId>io.grpc</groupId>
         <artifactId>grpc-bom</artifactId>
         <version>${grpc.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>${netty.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>

@@ -20,7 +20,6 @@
       -->|internal.claim|internal.codec|internal.concurrent|internal.controller|internal.facts|internal.lease<!--
       -->|internal.log|internal.registry|internal.replica|internal.rollout|internal.transport|internal.watch|kind<!--
       -->|replica|rollout|snapshot)</nullaway.exempt>
-    <!-- Without "lib" in it: Netty's native code takes its package to begin behind the last one. -->
     <inside>dev.stele.client.internal.inside</inside>
     <shaded-jar.phase>package</shaded-jar.phase>
     <!-- As on a server: the common pool and the client's own threads take their sizes from this. -->
@@ -36,7 +35,7 @@
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
-      <artifactId>grpc-netty-shaded</artifactId>
+      <artifactId>grpc-netty</artifactId>
       <optional>true</optional>
     </dependency>
     <dependency>
@@ -193,6 +192,7 @@
                 <includes>
                   <include>dev.stele:stele-proto</include>
                   <include>io.grpc:*</include>
+                  <include>io.netty:*</include>
                   <include>io.perfmark:perfmark-api</include>
                   <include>com.google.api.grpc:proto-google-common-protos</include>
                   <include>com.google.code.gson:gson</include>
@@ -219,9 +219,8 @@
                   <shadedPattern>${inside}.dev.stele.proto</shadedPattern>
                 </relocation>
                 <relocation>
-                  <!-- Netty looks for its libraries by the name of its package. -->
-                  <pattern>META-INF/native/libio_grpc</pattern>
-                  <shadedPattern>META-INF/native/libdev_stele_client_internal_inside_io_grpc</shadedPattern>
+                  <pattern>io.netty</pattern>
+                  <shadedPattern>${inside}.io.netty</shadedPattern>
                 </relocation>
               </relocations>
               <!-- Half of the libraries is never reached, and would double the size and the time that this takes. -->
@@ -286,15 +285,20 @@
                   <includes>
                     <include>io/**</include>
                     <include>META-INF/services/io.grpc.*</include>
-                    <include>META-INF/native/*epoll*</include>
+                  </includes>
+                </filter>
+                <filter>
+                  <artifact>io.netty:*</artifact>
+                  <includes>
+                    <include>io/**</include>
                   </includes>
                   <excludes>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/compression/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/http/multipart/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/http/websocketx/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/rtsp/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/socks*/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/spdy/**</exclude>
+                    <exclude>io/netty/handler/codec/compression/**</exclude>
+                    <exclude>io/netty/handler/codec/http/multipart/**</exclude>
+                    <exclude>io/netty/handler/codec/http/websocketx/**</exclude>
+                    <exclude>io/netty/handler/codec/rtsp/**</exclude>
+                    <exclude>io/netty/handler/codec/socks*/**</exclude>
+                    <exclude>io/netty/handler/codec/spdy/**</exclude>
                   </excludes>
                 </filter>
               </filters>

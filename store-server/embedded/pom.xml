@@ -166,6 +166,10 @@
                   <shadedPattern>${inside}.io.micrometer</shadedPattern>
                 </relocation>
                 <relocation>
+                  <pattern>io.netty</pattern>
+                  <shadedPattern>${inside}.io.netty</shadedPattern>
+                </relocation>
+                <relocation>
                   <pattern>io.opentelemetry</pattern>
                   <shadedPattern>${inside}.io.opentelemetry</shadedPattern>
                 </relocation>
@@ -249,11 +253,11 @@
                     <exclude>%regex[io.micrometer.core.instrument.binder.(?!jvm|system)[a-z].*]</exclude>
                     <exclude>io/grpc/binarylog/**</exclude>
                     <exclude>io/grpc/channelz/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/compression/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/http/multipart/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/http/websocketx/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/socks*/**</exclude>
-                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/spdy/**</exclude>
+                    <exclude>io/netty/handler/codec/compression/**</exclude>
+                    <exclude>io/netty/handler/codec/http/multipart/**</exclude>
+                    <exclude>io/netty/handler/codec/http/websocketx/**</exclude>
+                    <exclude>io/netty/handler/codec/socks*/**</exclude>
+                    <exclude>io/netty/handler/codec/spdy/**</exclude>
                   </excludes>
                 </filter>
               </filters>

@@ -38,7 +38,7 @@ module dev.stele.client {
   provides dev.stele.client.internal.inside.io.grpc.LoadBalancerProvider with
       dev.stele.client.internal.inside.io.grpc.internal.PickFirstLoadBalancerProvider;
   provides dev.stele.client.internal.inside.io.grpc.ManagedChannelProvider with
-      dev.stele.client.internal.inside.io.grpc.netty.shaded.io.grpc.netty.NettyChannelProvider;
+      dev.stele.client.internal.inside.io.grpc.netty.NettyChannelProvider;
   provides dev.stele.client.internal.inside.io.grpc.NameResolverProvider with
       dev.stele.client.internal.inside.io.grpc.internal.DnsNameResolverProvider;
 }

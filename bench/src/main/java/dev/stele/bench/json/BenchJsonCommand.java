@@ -10,7 +10,7 @@ import dev.stele.proto.v1.DeleteRequest;
 import dev.stele.proto.v1.FactsGrpc;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;

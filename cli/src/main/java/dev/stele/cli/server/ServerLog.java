@@ -45,7 +45,7 @@ final class ServerLog {
    * disk.
    */
   private static final String CALLERS_FAULTS =
-      "io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler";
+      "io.grpc.netty.NettyServerHandler";
 
   /** Logs a stack trace for a startup failure, which is then reported in one line anyway. */
   private static final String STARTS = "org.apache.ratis.util.LifeCycle";

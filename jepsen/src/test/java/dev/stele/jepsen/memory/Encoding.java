@@ -13,7 +13,7 @@ import com.google.protobuf.util.JsonFormat;
 import dev.stele.proto.peer.v1.ForwardedCalls;
 import dev.stele.server.api.json.MessageWriter;
 import dev.stele.server.port.PeerIdentity;
-import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.netty.buffer.Unpooled;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

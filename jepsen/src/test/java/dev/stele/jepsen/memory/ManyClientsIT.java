@@ -91,7 +91,7 @@ final class ManyClientsIT {
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
             // Pools would keep buffers for each of the thousands of threads.
-            "-Dio.grpc.netty.shaded.io.netty.allocator.type=unpooled",
+            "-Dio.netty.allocator.type=unpooled",
             "-cp",
             System.getProperty("java.class.path"),
             Client.class.getName(),

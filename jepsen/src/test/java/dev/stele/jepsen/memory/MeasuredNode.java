@@ -24,7 +24,7 @@ final class MeasuredNode implements AutoCloseable {
   static final String SECRET = "the-secret-of-measured-nodes";
   static final int PORTS = 5;
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final String NETTY = "-Dio.grpc.netty.shaded.io.netty.";
+  private static final String NETTY = "-Dio.netty.";
 
   /** As the launcher's, except that dead objects and pooled buffers never look live. */
   private static final List<String> FLAGS =

@@ -8,7 +8,7 @@ import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.transport.call.RpcTable;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.netty.channel.Channel;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;

@@ -10,7 +10,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.kind.DesiredState;
 import io.grpc.Server;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -13,7 +13,7 @@ import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
 import io.grpc.Server;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -19,7 +19,7 @@ import dev.stele.server.transport.http.Site;
 import dev.stele.server.transport.http.SiteListener;
 import dev.stele.tls.HostResolver;
 import dev.stele.tls.ServerTls;
-import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandler;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;

@@ -2,13 +2,13 @@
 package dev.stele.server.net;
 
 import dev.stele.snapshot.internal.NativeLoader;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.ByteBufAllocator;
 import java.nio.file.Path;
 
 /** Netty's one-time initialization. */
 public final class NettySetup {
   /** In stele-embedded, this name is relocated together with Netty. */
-  private static final String FLIGHT_RECORDER = "io.grpc.netty.shaded.io.netty.jfr.enabled";
+  private static final String FLIGHT_RECORDER = "io.netty.jfr.enabled";
 
   private NettySetup() {}
 
@@ -19,7 +19,7 @@ public final class NettySetup {
   public static void configure(Path dataDirectory) {
     NativeLoader.offer(dataDirectory);
     System.getProperties().putIfAbsent(FLIGHT_RECORDER, "false");
-    NativeLoader.directNetty("io.grpc.netty.shaded.io.netty.native.workdir");
+    NativeLoader.directNetty("io.netty.native.workdir");
   }
 
   /** Loads the native library and the allocator. */

@@ -2,15 +2,15 @@
 package dev.stele.server.transport;
 
 import dev.stele.server.port.Ticker;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.IoEvent;
-import io.grpc.netty.shaded.io.netty.channel.IoHandle;
-import io.grpc.netty.shaded.io.netty.channel.IoHandler;
-import io.grpc.netty.shaded.io.netty.channel.IoHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.IoRegistration;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandle;
-import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandle;
-import io.grpc.netty.shaded.io.netty.channel.unix.FileDescriptor;
+import io.netty.channel.Channel;
+import io.netty.channel.IoEvent;
+import io.netty.channel.IoHandle;
+import io.netty.channel.IoHandler;
+import io.netty.channel.IoHandlerContext;
+import io.netty.channel.IoRegistration;
+import io.netty.channel.epoll.EpollIoHandle;
+import io.netty.channel.nio.NioIoHandle;
+import io.netty.channel.unix.FileDescriptor;
 import java.nio.channels.SelectableChannel;
 import java.util.IdentityHashMap;
 import org.jspecify.annotations.Nullable;

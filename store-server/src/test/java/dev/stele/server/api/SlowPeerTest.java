@@ -31,7 +31,7 @@ import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
 import dev.stele.server.watch.WatcherName;
 import io.grpc.Server;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -19,7 +19,7 @@ import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.testing.FreePorts;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.NettyChannelBuilder;
 import io.micrometer.core.instrument.Gauge;
 import java.io.IOException;
 import java.io.UncheckedIOException;

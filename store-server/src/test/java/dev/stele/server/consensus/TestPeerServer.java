@@ -10,7 +10,7 @@ import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import io.grpc.Server;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -14,7 +14,7 @@ import dev.stele.proto.v1.WatchResponse;
 import dev.stele.server.api.WatchCall;
 import dev.stele.server.boot.StoreServer;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.NettyChannelBuilder;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

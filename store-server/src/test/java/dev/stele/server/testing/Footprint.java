@@ -129,7 +129,7 @@ record Footprint(
         ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class).stream()
             .mapToLong(BufferPoolMXBean::getMemoryUsed)
             .sum();
-    long netty = io.grpc.netty.shaded.io.netty.util.internal.PlatformDependent.usedDirectMemory();
+    long netty = io.netty.util.internal.PlatformDependent.usedDirectMemory();
     // It is -1 if Netty does not count.
     return nio + Math.max(0, netty);
   }

@@ -16,7 +16,7 @@ import dev.stele.proto.v1.RenewLeaseRequest;
 import dev.stele.proto.v1.RenewLeaseResponse;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.NettyChannelBuilder;
 import java.util.concurrent.TimeUnit;
 
 /** The generated stub for the leases of one node, without retries or failover. */

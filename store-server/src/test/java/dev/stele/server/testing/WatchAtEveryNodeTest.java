@@ -10,7 +10,7 @@ import dev.stele.proto.v1.WatchEvent;
 import dev.stele.proto.v1.WatchResponse;
 import dev.stele.server.api.WatchCall;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.NettyChannelBuilder;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

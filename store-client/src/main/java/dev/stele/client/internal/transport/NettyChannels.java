@@ -4,7 +4,6 @@ package dev.stele.client.internal.transport;
 import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
-import dev.stele.snapshot.internal.NativeLoader;
 import dev.stele.tls.HostResolver;
 import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
@@ -15,24 +14,19 @@ import io.grpc.ForwardingClientCall;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
-import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.EventLoop;
-import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
-import io.grpc.netty.shaded.io.netty.channel.IoHandlerFactory;
-import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
-import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
-import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslContext;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
-import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
-import io.grpc.netty.shaded.io.netty.util.concurrent.EventExecutor;
+import io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.NettyChannelBuilder;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.EventExecutor;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -50,7 +44,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   public static final int MAX_ANSWER_BYTES = 8 << 20;
 
   /** In the jar that users get, this name is relocated together with Netty. */
-  private static final String FLIGHT_RECORDER = "io.grpc.netty.shaded.io.netty.jfr.enabled";
+  private static final String FLIGHT_RECORDER = "io.netty.jfr.enabled";
 
   static {
     // Netty would set up the flight recorder for events of its buffers, while the first requests
@@ -112,7 +106,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
     NettyChannelBuilder channel =
         HostResolverFactory.builder(endpoint, NettyChannelBuilder::forTarget)
             .eventLoopGroup(loop)
-            .channelType(all.channelType())
+            .channelType(NioSocketChannel.class)
             // Our own retries know what may be sent twice, and gRPC's would buffer each call.
             .disableRetry()
             .defaultLoadBalancingPolicy(SingleAttemptBalancer.POLICY)
@@ -232,13 +226,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   static final class EventLoops implements AutoCloseable {
     private static final long CLOSE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    static {
-      // In the shaded jar, this name is relocated together with Netty.
-      NativeLoader.directNetty("io.grpc.netty.shaded.io.netty.native.workdir");
-    }
-
     private final EventLoopGroup group;
-    private final Class<? extends Channel> channelType;
 
     /**
      * Starts no thread yet.
@@ -247,19 +235,15 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
      * @param threads how many there are at most
      */
     EventLoops(String name, int threads) {
-      boolean epoll = Epoll.isAvailable();
-      IoHandlerFactory io = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
-      group = new MultiThreadIoEventLoopGroup(threads, new DefaultThreadFactory(name, true), io);
-      channelType = epoll ? EpollSocketChannel.class : NioSocketChannel.class;
+      // NIO, because the JVM warns of native code unless the application allows it.
+      group =
+          new MultiThreadIoEventLoopGroup(
+              threads, new DefaultThreadFactory(name, true), NioIoHandler.newFactory());
     }
 
     /** Returns the next event loop in turn. */
     EventLoop next() {
       return group.next();
-    }
-
-    Class<? extends Channel> channelType() {
-      return channelType;
     }
 
     static TransportThread of(EventLoop loop) {

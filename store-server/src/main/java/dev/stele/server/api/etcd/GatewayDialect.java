@@ -19,7 +19,7 @@ import dev.stele.server.transport.http.RequestHead;
 import dev.stele.tls.AccessToken;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpResponseStatus;
 import java.io.BufferedWriter;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -6,7 +6,7 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.call.RequestBytes;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBuf;
 
 /** Finds the requests in the body of one call. */
 interface Framing {

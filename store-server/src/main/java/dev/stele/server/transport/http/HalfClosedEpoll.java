@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
-import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.epoll.AbstractEpollStreamChannel;
-import io.grpc.netty.shaded.io.netty.channel.epoll.Native;
+import io.netty.channel.Channel;
+import io.netty.channel.epoll.AbstractEpollStreamChannel;
+import io.netty.channel.epoll.Native;
 import java.lang.reflect.Method;
 
 /**
@@ -41,7 +41,7 @@ final class HalfClosedEpoll {
       return method;
     } catch (NoSuchMethodException e) {
       throw new IllegalStateException(
-          "unsupported grpc-netty-shaded: use the version that stele-server depends on", e);
+          "unsupported Netty: use the version that stele-server depends on", e);
     }
   }
 }

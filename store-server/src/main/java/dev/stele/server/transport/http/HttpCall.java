@@ -20,7 +20,7 @@ import dev.stele.server.transport.call.Rpc;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBuf;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,7 +3,7 @@ package dev.stele.server.transport.http;
 
 import dev.stele.server.core.model.Bytes;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.netty.handler.codec.DateFormatter;
+import io.netty.handler.codec.DateFormatter;
 import java.util.Date;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -9,7 +9,7 @@ import com.google.common.base.CharMatcher;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.Connection;
-import io.grpc.netty.shaded.io.netty.handler.codec.http.QueryStringDecoder;
+import io.netty.handler.codec.http.QueryStringDecoder;
 import java.nio.charset.CharacterCodingException;
 import java.time.Duration;
 import java.util.LinkedHashMap;

@@ -14,7 +14,7 @@ import dev.stele.proto.etcd.WatchRequest;
 import dev.stele.proto.etcd.WatchResponse;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.server.testing.SteadyLeader;
-import io.grpc.netty.shaded.io.netty.util.ResourceLeakDetector;
+import io.netty.util.ResourceLeakDetector;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.HashMap;

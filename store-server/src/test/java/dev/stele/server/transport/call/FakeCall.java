@@ -13,7 +13,7 @@ import dev.stele.server.transport.ConnectionLimiter;
 import dev.stele.server.transport.call.UnaryCall.Access;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.channel.embedded.EmbeddedChannel;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.ArrayList;
 import java.util.List;

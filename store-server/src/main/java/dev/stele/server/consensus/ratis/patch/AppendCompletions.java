@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.patch;
 
-import io.grpc.netty.shaded.io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
 import java.util.concurrent.AbstractExecutorService;
 import java.util.concurrent.CompletableFuture;

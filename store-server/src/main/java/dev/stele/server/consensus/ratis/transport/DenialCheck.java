@@ -7,7 +7,7 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.net.ConnectionTrust;
 import dev.stele.server.port.Caller;
 import dev.stele.tls.TlsContext.Peer;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.netty.channel.Channel;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,8 +4,8 @@ package dev.stele.server.consensus.ratis.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;

@@ -3,7 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.grpc.netty.shaded.io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -3,9 +3,9 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.InboundConnection;
-import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandler;
-import io.grpc.netty.shaded.io.netty.channel.EventLoop;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelInboundHandler;
+import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
