@@ -30,7 +30,7 @@ final class Monitors {
     if (polls.merge(what, 1, Integer::sum) > MOST_LOOKS_AT_ONE_THING) {
       return;
     }
-    long[] self = {Thread.currentThread().getId()};
+    long[] self = {Thread.currentThread().threadId()};
     ThreadInfo info = ManagementFactory.getThreadMXBean().getThreadInfo(self, true, false)[0];
     if (info == null) {
       // The JVM reports nothing about a virtual thread. The run on JDK 17 checks these calls.

@@ -123,8 +123,7 @@ final class IdleThreadsTest {
     return waits;
   }
 
-  @SuppressWarnings("deprecation") // Java 17 has no threadId().
   private static long waits(Thread thread) {
-    return ManagementFactory.getThreadMXBean().getThreadInfo(thread.getId()).getWaitedCount();
+    return ManagementFactory.getThreadMXBean().getThreadInfo(thread.threadId()).getWaitedCount();
   }
 }

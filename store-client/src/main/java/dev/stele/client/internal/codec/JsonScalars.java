@@ -60,7 +60,7 @@ final class JsonScalars {
     String[] halves = text.split("_?#", 2);
     String[] parts = halves[0].split("_", 3);
     Locale base =
-        new Locale(parts[0], parts.length > 1 ? parts[1] : "", parts.length > 2 ? parts[2] : "");
+        Locale.of(parts[0], parts.length > 1 ? parts[1] : "", parts.length > 2 ? parts[2] : "");
     if (halves.length == 1) {
       return base;
     }

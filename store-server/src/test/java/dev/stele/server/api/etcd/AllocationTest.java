@@ -185,16 +185,15 @@ final class AllocationTest {
   }
 
   /** Leaves out the threads of this test and its client. */
-  @SuppressWarnings("deprecation") // Java 17 has no Thread.threadId.
   private static Map<Long, Long> allocatedByNode() {
     Map<Long, Long> bytes = new HashMap<>();
     for (Thread thread : Thread.getAllStackTraces().keySet()) {
-      long allocated = THREADS.getThreadAllocatedBytes(thread.getId());
+      long allocated = THREADS.getThreadAllocatedBytes(thread.threadId());
       if (allocated >= 0
           && !threadsOfOtherTests.contains(thread)
           && !thread.getName().startsWith("grpc-")
           && !TIMERS.matcher(thread.getName()).lookingAt()) {
-        bytes.put(thread.getId(), allocated);
+        bytes.put(thread.threadId(), allocated);
       }
     }
     return bytes;
