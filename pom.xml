@@ -193,8 +193,7 @@
     <errorprone.version>2.54.0</errorprone.version>
     <nullaway.version>0.14.4</nullaway.version>
     <spotless-maven-plugin.version>3.12.0</spotless-maven-plugin.version>
-    <!-- Spotless fails with 1.37, and 2.x would reformat a fifth of the sources. -->
-    <google-java-format.version>1.36.1</google-java-format.version>
+    <google-java-format.version>2.0.0</google-java-format.version>
     <maven-clean-plugin.version>3.5.0</maven-clean-plugin.version>
     <maven-resources-plugin.version>3.5.0</maven-resources-plugin.version>
     <maven-compiler-plugin.version>3.16.0</maven-compiler-plugin.version>

@@ -104,9 +104,8 @@ public final class CommandRunner {
 
   static int run(CommandLine all, Terminal terminal, ErrorReport errors, String... args) {
     all.setParameterExceptionHandler((problem, words) -> errors.report(usage(problem)));
-    all.setExecutionExceptionHandler(
-        (failure, command, parsed) ->
-            StrictOption.exitCode(command, failure, errors.report(failure)));
+    all.setExecutionExceptionHandler((failure, command, parsed) ->
+        StrictOption.exitCode(command, failure, errors.report(failure)));
     all.setExecutionStrategy(parsed -> execute(terminal, parsed));
     return errors.afterOutput(all.execute(args));
   }

@@ -90,10 +90,8 @@ public record Terminal(
     String path = Objects.requireNonNullElse(System.getenv("PATH"), "/bin:/usr/bin");
     boolean isPath = name.contains("/") || name.contains(File.separator);
     return Stream.of((isPath ? "" : path).split(File.pathSeparator, -1))
-        .anyMatch(
-            folder ->
-                isProgram(folder, name)
-                    || (Platform.IS_WINDOWS && isProgram(folder, name + ".exe")));
+        .anyMatch(folder ->
+            isProgram(folder, name) || (Platform.IS_WINDOWS && isProgram(folder, name + ".exe")));
   }
 
   private boolean isProgram(String folder, String name) {
@@ -114,12 +112,11 @@ public record Terminal(
   public ProcessBuilder program(List<String> words) {
     ProcessBuilder program = new ProcessBuilder(words).directory(directory.toFile()).inheritIO();
     // An inherited variable keeps its bytes, even if they are not text.
-    environment.forEach(
-        (name, value) -> {
-          if (!value.equals(System.getenv(name))) {
-            program.environment().put(name, value);
-          }
-        });
+    environment.forEach((name, value) -> {
+      if (!value.equals(System.getenv(name))) {
+        program.environment().put(name, value);
+      }
+    });
     CallersLocale.restore(program.environment());
     return program;
   }

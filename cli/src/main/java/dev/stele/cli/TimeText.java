@@ -107,28 +107,26 @@ final class TimeText {
 
   private Optional<LocalTime> clock() {
     return take("(?:^| )T?(\\d\\d?)(:\\d\\d(?::\\d\\d(?:[.,]\\d{1,9})?)?)(?: ?([AP])M\\b)?")
-        .map(
-            it -> {
-              int hour = number(it, 1);
-              if (it.group(3) != null) {
-                if (hour > 12) {
-                  throw new IllegalArgumentException("not a 12-hour clock");
-                }
-                hour = hour % 12 + (it.group(3).equals("P") ? 12 : 0);
-              }
-              return LocalTime.parse("00" + it.group(2).replace(',', '.')).withHour(hour);
-            });
+        .map(it -> {
+          int hour = number(it, 1);
+          if (it.group(3) != null) {
+            if (hour > 12) {
+              throw new IllegalArgumentException("not a 12-hour clock");
+            }
+            hour = hour % 12 + (it.group(3).equals("P") ? 12 : 0);
+          }
+          return LocalTime.parse("00" + it.group(2).replace(',', '.')).withHour(hour);
+        });
   }
 
   private Optional<LocalDate> namedDate(int thisYear) {
     return take("^ *(?<day>\\d\\d?) (?<month>" + MONTHS + ")\\b")
         .or(() -> take("^ *(?<month>" + MONTHS + ") (?<day>\\d\\d?)\\b,?"))
-        .map(
-            it ->
-                LocalDate.of(
-                    take(" (\\d{4})\\b").map(year -> number(year, 1)).orElse(thisYear),
-                    MONTHS.indexOf(it.group("month")) / 4 + 1,
-                    Integer.parseInt(it.group("day"))));
+        .map(it ->
+            LocalDate.of(
+                take(" (\\d{4})\\b").map(year -> number(year, 1)).orElse(thisYear),
+                MONTHS.indexOf(it.group("month")) / 4 + 1,
+                Integer.parseInt(it.group("day"))));
   }
 
   private static List<ZoneOffset> offsets(String name, LocalZone zone) {

@@ -124,12 +124,11 @@ final class PlainArgumentsTest {
             "--",
             "");
     return Combinators.combine(command, word.list().ofMaxSize(5))
-        .as(
-            (name, words) -> {
-              List<String> line = new java.util.ArrayList<>(List.of(name));
-              line.addAll(words);
-              return line;
-            });
+        .as((name, words) -> {
+          List<String> line = new java.util.ArrayList<>(List.of(name));
+          line.addAll(words);
+          return line;
+        });
   }
 
   /** The values of all fields, those of options that belong together too. */

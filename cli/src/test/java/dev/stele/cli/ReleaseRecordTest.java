@@ -309,9 +309,8 @@ final class ReleaseRecordTest {
     succeed(first + "; long_run compare-1; " + second + "; long_run compare-2");
 
     String page = Files.readString(tree.resolve("docs/internals/performance.md"));
-    expected.forEach(
-        (row, verdict) ->
-            assertThat(page).containsPattern("(?m)^. " + row + " .* \\| " + verdict + " .$"));
+    expected.forEach((row, verdict) ->
+        assertThat(page).containsPattern("(?m)^. " + row + " .* \\| " + verdict + " .$"));
     String readme = Files.readString(tree.resolve("README.md"));
     assertThat(readme).contains("Of 35 rows, Stele is better in 1 and worse in 1.");
     assertThat(expected.keySet())

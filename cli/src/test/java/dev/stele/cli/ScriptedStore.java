@@ -177,11 +177,10 @@ public final class ScriptedStore {
     List<Object> call = new ArrayList<>(List.of(method.getName()));
     if (args != null) {
       Arrays.stream(args)
-          .flatMap(
-              arg ->
-                  arg instanceof Object[] many
-                      ? Arrays.stream(many)
-                      : Arrays.stream(new Object[] {arg}))
+          .flatMap(arg ->
+              arg instanceof Object[] many
+                  ? Arrays.stream(many)
+                  : Arrays.stream(new Object[] {arg}))
           .forEach(call::add);
     }
     asked.add(call);

@@ -190,12 +190,11 @@ public final class JepsenCheckCommand extends OutputCommand {
       ArrayNode first = node.putArray("anomalies");
       anomalies
           .first()
-          .forEach(
-              anomaly -> {
-                ObjectNode each = first.addObject().put("name", anomaly.name());
-                ArrayNode evidence = each.put("says", anomaly.says()).putArray("evidence");
-                anomaly.evidence().forEach(operation -> evidence.add(operation.toString()));
-              });
+          .forEach(anomaly -> {
+            ObjectNode each = first.addObject().put("name", anomaly.name());
+            ArrayNode evidence = each.put("says", anomaly.says()).putArray("evidence");
+            anomaly.evidence().forEach(operation -> evidence.add(operation.toString()));
+          });
       anomalies.notes().forEach(node.putArray("notes")::add);
     } else if (verdict instanceof Verdict.Unknown unknown) {
       node.put("reason", unknown.reason());

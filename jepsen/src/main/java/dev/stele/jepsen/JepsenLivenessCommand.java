@@ -162,10 +162,9 @@ public final class JepsenLivenessCommand extends SandboxCommand {
     return Stream.of(Outage.values())
         .filter(outage -> outage.optionName().equals(name))
         .findFirst()
-        .orElseThrow(
-            () ->
-                CliException.badInput(
-                    "--fault", "must be among " + FAULTS + ", or be dns, but has '" + name + "'"));
+        .orElseThrow(() ->
+            CliException.badInput(
+                "--fault", "must be among " + FAULTS + ", or be dns, but has '" + name + "'"));
   }
 
   private int run(Path nodes, List<Outage> outages, Path folder)

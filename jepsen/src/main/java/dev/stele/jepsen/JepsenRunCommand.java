@@ -286,26 +286,25 @@ public final class JepsenRunCommand extends SandboxCommand {
     Map<String, String> about = about(againAsGiven(plan.seed()), launcher());
     try (Clients clients = cluster.open(terminal(), protocol)) {
       Path report = emptyReport();
-      return ShutdownHook.run(
-          () -> {
-            try {
-              ExistingClusterRun run = new ExistingClusterRun(plan, clients, this::note);
-              CellResult result = run.run(terminal().resolve(out));
-              about.put("Exercised", run.exercised(result));
-              Files.writeString(report, Report.of(List.of(result), about));
-              note("written to " + report);
-              return code(result.verdict());
-            } catch (SandboxException unusable) {
-              throw CliException.prerequisiteMissing(String.valueOf(unusable.getMessage()))
-                  .withAdvice(
-                      "Check --endpoints, --protocol and the TLS options. The caller must be able"
-                          + " to read and write jepsen/, and to acquire the leases jepsen/. If the kind"
-                          + " jepsen is missing, an admin must run 'stele kind set jepsen --type bytes'.");
-            } catch (InterruptedException stopped) {
-              note("interrupted before the histories were checked");
-              return NO_PASS;
-            }
-          });
+      return ShutdownHook.run(() -> {
+        try {
+          ExistingClusterRun run = new ExistingClusterRun(plan, clients, this::note);
+          CellResult result = run.run(terminal().resolve(out));
+          about.put("Exercised", run.exercised(result));
+          Files.writeString(report, Report.of(List.of(result), about));
+          note("written to " + report);
+          return code(result.verdict());
+        } catch (SandboxException unusable) {
+          throw CliException.prerequisiteMissing(String.valueOf(unusable.getMessage()))
+              .withAdvice(
+                  "Check --endpoints, --protocol and the TLS options. The caller must be able"
+                      + " to read and write jepsen/, and to acquire the leases jepsen/. If the kind"
+                      + " jepsen is missing, an admin must run 'stele kind set jepsen --type bytes'.");
+        } catch (InterruptedException stopped) {
+          note("interrupted before the histories were checked");
+          return NO_PASS;
+        }
+      });
     }
   }
 
@@ -418,9 +417,8 @@ public final class JepsenRunCommand extends SandboxCommand {
           smoke ? matrix.smoke(sandbox) : all ? matrix.everything(sandbox) : matrix.asked();
       return cells.stream()
           // An older release has no other protocol, which is an error only if that was asked for.
-          .filter(
-              cell ->
-                  protocol == Protocol.STELE || faults != null || !cell.fault().needsOlderServers())
+          .filter(cell ->
+              protocol == Protocol.STELE || faults != null || !cell.fault().needsOlderServers())
           .map(cell -> oneFollower ? cell.throughOneFollower() : cell)
           .map(cell -> cell.through(protocol))
           .toList();

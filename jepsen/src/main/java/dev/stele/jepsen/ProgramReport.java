@@ -33,10 +33,8 @@ final class ProgramReport {
     report.add(
         "<h1>Your program under faults: <span class='%s'>%s</span></h1><pre>%s</pre>",
         style(result.verdict()), outcome(result), Html.text(result.summary()));
-    about.forEach(
-        (name, value) ->
-            report.add(
-                "<p><span class='soft'>%s:</span> <code>%s</code></p>", name, Html.text(value)));
+    about.forEach((name, value) ->
+        report.add("<p><span class='soft'>%s:</span> <code>%s</code></p>", name, Html.text(value)));
     report.chart();
     report.table();
     return report.html.append(Html.END).toString();

@@ -34,11 +34,10 @@ public final class Report {
     Report report = new Report();
     report.head(cells);
     report.verdicts(cells);
-    about.forEach(
-        (name, value) ->
-            report.add(
-                "<p><span class='soft'>%s:</span> <code>%s</code></p>",
-                Html.text(name), Html.text(value)));
+    about.forEach((name, value) ->
+        report.add(
+            "<p><span class='soft'>%s:</span> <code>%s</code></p>",
+            Html.text(name), Html.text(value)));
     cells.stream().map(CellResult::jvm).filter(Objects::nonNull).distinct().forEach(report::jvm);
     report.add(
         "<p class='soft'>A seed reproduces which nodes faults hit and when, not how"
@@ -104,14 +103,13 @@ public final class Report {
         String text =
             cell.workloads().stream()
                 .filter(each -> each.workload().equals(workload))
-                .map(
-                    each ->
-                        String.format(
-                            Locale.ROOT,
-                            "<span class='%s'>%s</span> <span class='soft'>%,d</span>",
-                            style(each.verdict()),
-                            style(each.verdict()),
-                            each.ok()))
+                .map(each ->
+                    String.format(
+                        Locale.ROOT,
+                        "<span class='%s'>%s</span> <span class='soft'>%,d</span>",
+                        style(each.verdict()),
+                        style(each.verdict()),
+                        each.ok()))
                 .findFirst()
                 .orElse("");
         html.append("<td>").append(text).append("</td>");
@@ -199,11 +197,10 @@ public final class Report {
           "<h1>Mutants: <span class='%s'>%d of %d found</span></h1>",
           caught == results.size() ? "valid" : "anomalies", caught, results.size());
       report.unmutated(unmutated);
-      about.forEach(
-          (name, value) ->
-              report.add(
-                  "<p><span class='soft'>%s:</span> <code>%s</code></p>",
-                  Html.text(name), Html.text(value)));
+      about.forEach((name, value) ->
+          report.add(
+              "<p><span class='soft'>%s:</span> <code>%s</code></p>",
+              Html.text(name), Html.text(value)));
       report.add(
           "<div class='table'><table><tr><th>bug</th><th>found</th><th>workload, fault</th>"
               + "<th>after, by</th></tr>");

@@ -115,13 +115,12 @@ final class ClaimKillIT {
   private void awaitNobodyDeadOrDraining() {
     await()
         .atMost(LONG)
-        .untilAsserted(
-            () -> {
-              assertThat(store.leases().list("c", 1_000, "").join().leases())
-                  .hasSizeLessThanOrEqualTo(CLIENTS * PER_CLIENT);
-              assertThat(store.claims().list(POOL).join())
-                  .noneMatch(fact -> fact.body().state() == State.DRAINING);
-            });
+        .untilAsserted(() -> {
+          assertThat(store.leases().list("c", 1_000, "").join().leases())
+              .hasSizeLessThanOrEqualTo(CLIENTS * PER_CLIENT);
+          assertThat(store.claims().list(POOL).join())
+              .noneMatch(fact -> fact.body().state() == State.DRAINING);
+        });
   }
 
   private void check(Claimers claimers, List<String> keys) {
@@ -129,12 +128,11 @@ final class ClaimKillIT {
     AtomicReference<ClaimHistory> read = new AtomicReference<>();
     await()
         .atMost(LONG)
-        .until(
-            () -> {
-              revision[0] = revision();
-              read.set(ClaimHistory.of(store, keys, new HashSet<>(claimers.leases())));
-              return revision() == revision[0];
-            });
+        .until(() -> {
+          revision[0] = revision();
+          read.set(ClaimHistory.of(store, keys, new HashSet<>(claimers.leases())));
+          return revision() == revision[0];
+        });
     ClaimHistory history = read.get();
     ClaimChecker checker = new ClaimChecker(keys, MAX_PER_OWNER);
     List<String> problems = checker.problems(history);

@@ -176,12 +176,10 @@ public final class CopyKillIT {
         Path log = cluster.directory(other).resolve("raft");
         await()
             .atMost(Duration.ofMinutes(2))
-            .until(
-                () -> {
-                  write(store);
-                  return !others.stream().allMatch(Node::isRunning)
-                      || firstEntry(log) > applied + 1;
-                });
+            .until(() -> {
+              write(store);
+              return !others.stream().allMatch(Node::isRunning) || firstEntry(log) > applied + 1;
+            });
       }
     }
   }

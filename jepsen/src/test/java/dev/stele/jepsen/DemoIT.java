@@ -96,13 +96,12 @@ final class DemoIT {
       await()
           .atMost(LONGEST)
           .pollInterval(Duration.ofSeconds(1))
-          .untilAsserted(
-              () -> {
-                String api = link.group(1) + "/v1/";
-                missing.removeIf(post(api + "facts/list", secret, "{}")::contains);
-                missing.removeIf(post(api + "leases/listLeases", secret, "{}")::contains);
-                assertThat(missing).isEmpty();
-              });
+          .untilAsserted(() -> {
+            String api = link.group(1) + "/v1/";
+            missing.removeIf(post(api + "facts/list", secret, "{}")::contains);
+            missing.removeIf(post(api + "leases/listLeases", secret, "{}")::contains);
+            assertThat(missing).isEmpty();
+          });
       assertThat(demo.errors()).isEmptyFile();
     } finally {
       demo.process().destroy();

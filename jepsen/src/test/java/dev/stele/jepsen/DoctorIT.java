@@ -122,12 +122,11 @@ final class DoctorIT {
           .atMost(MAX_WAIT)
           .pollDelay(Duration.ZERO)
           .pollInterval(Duration.ofSeconds(2))
-          .untilAsserted(
-              () -> {
-                Finished doctor = stele("doctor");
-                assertThat(doctor.output()).contains(texts);
-                assertThat(doctor.exitCode()).isEqualTo(exitCode);
-              });
+          .untilAsserted(() -> {
+            Finished doctor = stele("doctor");
+            assertThat(doctor.output()).contains(texts);
+            assertThat(doctor.exitCode()).isEqualTo(exitCode);
+          });
     }
 
     private void write(int count) {

@@ -42,14 +42,13 @@ final class JepsenCommandTest {
             "--endpoints=a:1 --fault=kill", "--fault cannot be combined with --endpoints",
             "--endpoints=a:1 --workload=member", "member writes outside of its prefix",
             "--workload=set --fault=processes", "needs a controller or lock workload")
-        .forEach(
-            (options, message) -> {
-              String[] arguments = ("jepsen run " + options).split(" ", -1);
-              var result = new CliRun(JepsenCommand::commands).run(arguments);
+        .forEach((options, message) -> {
+          String[] arguments = ("jepsen run " + options).split(" ", -1);
+          var result = new CliRun(JepsenCommand::commands).run(arguments);
 
-              assertThat(result.code()).as(options).isEqualTo(2);
-              assertThat(result.err()).contains(message);
-            });
+          assertThat(result.code()).as(options).isEqualTo(2);
+          assertThat(result.err()).contains(message);
+        });
   }
 
   @Test

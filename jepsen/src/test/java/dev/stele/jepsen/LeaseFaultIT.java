@@ -165,10 +165,9 @@ final class LeaseFaultIT {
     }
     await()
         .atMost(LONG)
-        .untilAsserted(
-            () ->
-                assertThat(held)
-                    .allSatisfy(lease -> assertThat(lease.state()).isEqualTo(LeaseState.HELD)));
+        .untilAsserted(() ->
+            assertThat(held)
+                .allSatisfy(lease -> assertThat(lease.state()).isEqualTo(LeaseState.HELD)));
     assertThat(held.stream().map(LeaseHandle::token).toList()).isEqualTo(tokens);
   }
 

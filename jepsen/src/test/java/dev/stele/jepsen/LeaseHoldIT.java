@@ -163,13 +163,12 @@ final class LeaseHoldIT {
     long[] renewedUntil = new long[1];
     await()
         .atMost(LONG)
-        .until(
-            () -> {
-              long asked = uptimeMillis();
-              JsonNode lease = shown();
-              renewedUntil[0] = asked + lease.get("remainingMillis").asLong();
-              return lease.get("waiters").asInt() == 1;
-            });
+        .until(() -> {
+          long asked = uptimeMillis();
+          JsonNode lease = shown();
+          renewedUntil[0] = asked + lease.get("remainingMillis").asLong();
+          return lease.get("waiters").asInt() == 1;
+        });
     return renewedUntil[0];
   }
 

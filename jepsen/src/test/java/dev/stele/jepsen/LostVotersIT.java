@@ -156,13 +156,12 @@ final class LostVotersIT {
 
       LeaseRef next = acquire(store);
       assertThat(next.token()).isGreaterThan(old.token());
-      assertThatThrownBy(
-              () ->
-                  store
-                      .facts()
-                      .guardedBy(old)
-                      .put(Keys.bytes(KeySpace.KIND + "/guarded"), new byte[0])
-                      .join())
+      assertThatThrownBy(() ->
+              store
+                  .facts()
+                  .guardedBy(old)
+                  .put(Keys.bytes(KeySpace.KIND + "/guarded"), new byte[0])
+                  .join())
           .hasCauseInstanceOf(FencedException.class);
       return next;
     }

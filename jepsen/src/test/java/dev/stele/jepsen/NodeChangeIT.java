@@ -115,12 +115,11 @@ final class NodeChangeIT {
     await()
         .atMost(Duration.ofMinutes(1))
         .ignoreExceptionsInstanceOf(ConnectException.class)
-        .until(
-            () -> {
-              try (Socket listening = new Socket(api[0], Integer.parseInt(api[1]))) {
-                return listening.isConnected();
-              }
-            });
+        .until(() -> {
+          try (Socket listening = new Socket(api[0], Integer.parseInt(api[1]))) {
+            return listening.isConnected();
+          }
+        });
     return started;
   }
 
@@ -169,13 +168,12 @@ final class NodeChangeIT {
   private void assertAllHoldTheSame(List<String> endpoints, int nodes) {
     await()
         .atMost(Duration.ofMinutes(1))
-        .untilAsserted(
-            () -> {
-              Finished compared = hash(endpoints);
-              assertThat(compared.exitCode()).as("%s", compared).isZero();
-              assertThat(compared.json().get("equal").asBoolean()).as("%s", compared).isTrue();
-              assertThat(compared.json().get("nodes")).hasSize(nodes);
-            });
+        .untilAsserted(() -> {
+          Finished compared = hash(endpoints);
+          assertThat(compared.exitCode()).as("%s", compared).isZero();
+          assertThat(compared.json().get("equal").asBoolean()).as("%s", compared).isTrue();
+          assertThat(compared.json().get("nodes")).hasSize(nodes);
+        });
   }
 
   private Finished hash(List<String> endpoints) {

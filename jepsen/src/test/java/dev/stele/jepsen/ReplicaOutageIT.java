@@ -120,17 +120,14 @@ final class ReplicaOutageIT {
     }
     await()
         .atMost(LONG)
-        .until(
-            () ->
-                replicas.stream()
-                    .allMatch(replica -> replica.view().revision() >= last.modRevision()));
+        .until(() ->
+            replicas.stream().allMatch(replica -> replica.view().revision() >= last.modRevision()));
     double took = seconds(backNanos);
     assertThat(replicas)
-        .allSatisfy(
-            replica -> {
-              assertThat(replica.get(Keys.desired("svc-7"))).contains(last);
-              assertThat(replica.view().age()).isLessThan(LONG);
-            });
+        .allSatisfy(replica -> {
+          assertThat(replica.get(Keys.desired("svc-7"))).contains(last);
+          assertThat(replica.view().age()).isLessThan(LONG);
+        });
     long requests = ways.stream().mapToLong(way -> way.requests().size()).sum();
     long bytes = ways.stream().mapToLong(CountedWay::bytes).sum();
     System.out.printf(

@@ -183,12 +183,11 @@ final class RestoreIT {
       Map<String, Fact<byte[]>> now = facts(fresh);
       // The lease was ended.
       assertThat(now).hasSize(before.size() - 1).doesNotContainKey("lease/" + LEASE);
-      now.forEach(
-          (key, fact) -> {
-            Fact<byte[]> old = before.get(key);
-            assertThat(fact.body()).as(key).isEqualTo(old.body());
-            assertThat(fact.modRevision()).as(key).isEqualTo(old.modRevision());
-          });
+      now.forEach((key, fact) -> {
+        Fact<byte[]> old = before.get(key);
+        assertThat(fact.body()).as(key).isEqualTo(old.body());
+        assertThat(fact.modRevision()).as(key).isEqualTo(old.modRevision());
+      });
     }
   }
 

@@ -114,12 +114,11 @@ final class RightsIT {
     try (StoreClient node = asNode.build()) {
       var unused = node.facts().put(Keys.kind(KeySpace.KIND), KindPolicy.bytes()).join();
       RightsWorkload.permissions()
-          .forEach(
-              (key, body) ->
-                  node.facts()
-                      .raw()
-                      .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
-                      .join());
+          .forEach((key, body) ->
+              node.facts()
+                  .raw()
+                  .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
+                  .join());
     }
   }
 

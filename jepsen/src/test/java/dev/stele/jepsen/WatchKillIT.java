@@ -137,13 +137,12 @@ final class WatchKillIT {
     await()
         .atMost(LONG)
         .pollInterval(Duration.ofMillis(300))
-        .until(
-            () -> {
-              Duration now = watch.process().info().totalCpuDuration().orElseThrow();
-              boolean idle = !now.isZero() && now.equals(before[0]);
-              before[0] = now;
-              return idle;
-            });
+        .until(() -> {
+          Duration now = watch.process().info().totalCpuDuration().orElseThrow();
+          boolean idle = !now.isZero() && now.equals(before[0]);
+          before[0] = now;
+          return idle;
+        });
   }
 
   private Running watchFrom(long revision, int count, Node node) {

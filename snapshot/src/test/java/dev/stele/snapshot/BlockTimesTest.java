@@ -19,17 +19,16 @@ final class BlockTimesTest {
   private static List<SnapshotFact> timed(List<SnapshotFact> facts) {
     Random random = new Random(1);
     return facts.stream()
-        .map(
-            fact ->
-                new SnapshotFact(
-                    fact.key(),
-                    fact.body(),
-                    fact.createRevision(),
-                    fact.modRevision(),
-                    fact.version(),
-                    fact.lease(),
-                    fact.by(),
-                    random.nextInt(5) == 0 ? 0 : 1_800_000_000_000L + random.nextInt()))
+        .map(fact ->
+            new SnapshotFact(
+                fact.key(),
+                fact.body(),
+                fact.createRevision(),
+                fact.modRevision(),
+                fact.version(),
+                fact.lease(),
+                fact.by(),
+                random.nextInt(5) == 0 ? 0 : 1_800_000_000_000L + random.nextInt()))
         .toList();
   }
 

@@ -30,10 +30,9 @@ final class EncryptionTest {
   private byte[] encrypted(int facts) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     recipients
-        .encrypting(
-            to ->
-                SampleSnapshots.write(
-                    to, SampleSnapshots.header(7), SampleSnapshots.facts(facts, 1_000)))
+        .encrypting(to ->
+            SampleSnapshots.write(
+                to, SampleSnapshots.header(7), SampleSnapshots.facts(facts, 1_000)))
         .writeTo(out);
     return out.toByteArray();
   }
@@ -74,9 +73,8 @@ final class EncryptionTest {
       assertThat(verify(Arrays.copyOf(file, at), identity).damages())
           .as("cut at %s", at)
           .singleElement()
-          .satisfies(
-              damage ->
-                  assertThat(damage.message()).containsPattern("truncated|empty|not a Stele"));
+          .satisfies(damage ->
+              assertThat(damage.message()).containsPattern("truncated|empty|not a Stele"));
       byte[] flipped = file.clone();
       flipped[at] ^= 1;
       assertThat(problems(flipped, identity)).as("flipped at %s", at).hasSize(1);

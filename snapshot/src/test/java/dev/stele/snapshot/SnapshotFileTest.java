@@ -267,17 +267,16 @@ final class SnapshotFileTest {
 
   private static List<String> texts(List<SnapshotFact> facts) {
     return facts.stream()
-        .map(
-            fact ->
-                String.format(
-                    Locale.ROOT,
-                    "%s %s %d %d %d %s",
-                    fact.key(),
-                    HexFormat.of().formatHex(fact.body()),
-                    fact.createRevision(),
-                    fact.modRevision(),
-                    fact.version(),
-                    fact.lease()))
+        .map(fact ->
+            String.format(
+                Locale.ROOT,
+                "%s %s %d %d %d %s",
+                fact.key(),
+                HexFormat.of().formatHex(fact.body()),
+                fact.createRevision(),
+                fact.modRevision(),
+                fact.version(),
+                fact.lease()))
         .toList();
   }
 

@@ -28,14 +28,13 @@ final class WholeFileTest {
   @EnabledOnOs(value = OS.LINUX, disabledReason = "needs /dev/full")
   void aFullDiskIsNamedWithTheFile() throws IOException {
     Path file = Files.createSymbolicLink(folder.resolve("backup.snapshot"), Path.of("/dev/full"));
-    assertThatThrownBy(
-            () ->
-                WholeFile.write(
-                    file,
-                    out -> {
-                      out.write(new byte[1 << 20]);
-                      return 0;
-                    }))
+    assertThatThrownBy(() ->
+            WholeFile.write(
+                file,
+                out -> {
+                  out.write(new byte[1 << 20]);
+                  return 0;
+                }))
         .isInstanceOf(FileSystemException.class)
         .hasMessageStartingWith(file + ": ")
         .satisfies(full -> assertThat(((FileSystemException) full).getReason()).isNotBlank());
@@ -53,14 +52,13 @@ final class WholeFileTest {
   @Test
   void aFailedWriteLeavesTheFileAsItWas() throws IOException {
     Path file = Files.writeString(folder.resolve("a"), "older");
-    assertThatThrownBy(
-            () ->
-                WholeFile.write(
-                    file,
-                    out -> {
-                      out.write(new byte[1 << 20]);
-                      throw new IOException("failed");
-                    }))
+    assertThatThrownBy(() ->
+            WholeFile.write(
+                file,
+                out -> {
+                  out.write(new byte[1 << 20]);
+                  throw new IOException("failed");
+                }))
         .hasMessage("failed");
     assertThat(folder.toFile().list()).containsExactly("a");
     assertThat(file).hasContent("older");

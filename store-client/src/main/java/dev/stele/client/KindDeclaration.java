@@ -36,11 +36,10 @@ final class KindDeclaration {
     }
     return facts
         .get(Keys.kind(kind.name()))
-        .thenCompose(
-            read ->
-                read.fact()
-                    .map(stored -> widen(facts, kind, declared, stored))
-                    .orElseGet(() -> create(facts, kind, declared)));
+        .thenCompose(read ->
+            read.fact()
+                .map(stored -> widen(facts, kind, declared, stored))
+                .orElseGet(() -> create(facts, kind, declared)));
   }
 
   private static CompletableFuture<KindPolicy> create(
@@ -48,16 +47,15 @@ final class KindDeclaration {
     return facts
         .put(Keys.kind(kind.name()), declared, Expect.absent())
         .thenApply(created -> explicit(kind.name(), declared))
-        .exceptionallyCompose(
-            failure -> {
-              Throwable cause = ApplicationCode.unwrap(failure);
-              if (cause instanceof ForbiddenException refusal) {
-                throw withAdvice(refusal, "the kind does not exist", kind, declared);
-              }
-              return cause instanceof AlreadyExistsException
-                  ? start(facts, kind, declared)
-                  : ClientFuture.failed(failure);
-            });
+        .exceptionallyCompose(failure -> {
+          Throwable cause = ApplicationCode.unwrap(failure);
+          if (cause instanceof ForbiddenException refusal) {
+            throw withAdvice(refusal, "the kind does not exist", kind, declared);
+          }
+          return cause instanceof AlreadyExistsException
+              ? start(facts, kind, declared)
+              : ClientFuture.failed(failure);
+        });
   }
 
   private static CompletableFuture<KindPolicy> widen(
@@ -84,30 +82,28 @@ final class KindDeclaration {
     }
     return facts
         .put(fact.key(), wider, Expect.unchanged(fact))
-        .thenApply(
-            written -> {
-              if (!widened.relaxed().isEmpty()) {
-                LOG.atWarn()
-                    .log(
-                        "relaxed the schema of the kind "
-                            + kind
-                            + " at "
-                            + widened.relaxed()
-                            + ", to accept this program's version of the type");
-              }
-              return wider;
-            })
-        .exceptionallyCompose(
-            failure -> {
-              Throwable cause = ApplicationCode.unwrap(failure);
-              if (cause instanceof ForbiddenException refusal) {
-                continueIfWritable(refusal, kind, wider, widened.relaxed());
-                return ClientFuture.completed(current);
-              }
-              return cause instanceof CompareFailedException
-                  ? start(facts, kind, declared)
-                  : ClientFuture.failed(failure);
-            });
+        .thenApply(written -> {
+          if (!widened.relaxed().isEmpty()) {
+            LOG.atWarn()
+                .log(
+                    "relaxed the schema of the kind "
+                        + kind
+                        + " at "
+                        + widened.relaxed()
+                        + ", to accept this program's version of the type");
+          }
+          return wider;
+        })
+        .exceptionallyCompose(failure -> {
+          Throwable cause = ApplicationCode.unwrap(failure);
+          if (cause instanceof ForbiddenException refusal) {
+            continueIfWritable(refusal, kind, wider, widened.relaxed());
+            return ClientFuture.completed(current);
+          }
+          return cause instanceof CompareFailedException
+              ? start(facts, kind, declared)
+              : ClientFuture.failed(failure);
+        });
   }
 
   /** A schema accepts fields that it does not know, so adding one needs no permission. */

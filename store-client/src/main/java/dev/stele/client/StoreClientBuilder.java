@@ -293,11 +293,10 @@ public final class StoreClientBuilder {
   private Executor callbacks() {
     String name = "stele-client-callback-";
     return callbackExecutor
-        .map(
-            it ->
-                CallbackExecutor.isDirect(it)
-                    ? CallbackExecutor.direct(it)
-                    : CallbackExecutor.isolating(name, it))
+        .map(it ->
+            CallbackExecutor.isDirect(it)
+                ? CallbackExecutor.direct(it)
+                : CallbackExecutor.isolating(name, it))
         .orElseGet(() -> new ListenerExecutor(name));
   }
 }

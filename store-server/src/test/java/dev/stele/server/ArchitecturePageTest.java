@@ -68,12 +68,11 @@ final class ArchitecturePageTest {
     String[] parts = name.split("\\.(?=[a-z])", 2);
     return packages.stream()
         .flatMap(home -> load(home + "." + parts[0].replace('.', '$')))
-        .anyMatch(
-            type ->
-                parts.length == 1
-                    || Arrays.stream(type.getDeclaredMethods())
-                        .map(Method::getName)
-                        .anyMatch(parts[1]::equals));
+        .anyMatch(type ->
+            parts.length == 1
+                || Arrays.stream(type.getDeclaredMethods())
+                    .map(Method::getName)
+                    .anyMatch(parts[1]::equals));
   }
 
   private static Stream<Class<?>> load(String name) {

@@ -351,9 +351,8 @@ final class ArchitectureTest {
     JavaClass internals = classes.get(RatisInternals.class);
     assertThat(
             Stream.of("method", "field")
-                .flatMap(
-                    lookup ->
-                        internals.getMethods().stream().filter(it -> it.getName().equals(lookup)))
+                .flatMap(lookup ->
+                    internals.getMethods().stream().filter(it -> it.getName().equals(lookup)))
                 .flatMap(lookup -> lookup.getCallsOfSelf().stream()))
         .as("lookups of private members; see docs/internals/ratis-patches.md")
         .hasSize(35)

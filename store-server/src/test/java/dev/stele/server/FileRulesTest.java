@@ -41,12 +41,11 @@ final class FileRulesTest {
       }
       String name = source.getFileName().toString().replace(".java", "");
       String code = Files.readString(source);
-      CALLS.forEach(
-          (call, allowed) -> {
-            if (code.contains(call) && !allowed.contains(name)) {
-              found.add(name + ": " + call);
-            }
-          });
+      CALLS.forEach((call, allowed) -> {
+        if (code.contains(call) && !allowed.contains(name)) {
+          found.add(name + ": " + call);
+        }
+      });
     }
     assertThat(found).as("use PlatformFiles, PrivateFiles or NativeLoader").isEmpty();
   }

@@ -86,11 +86,10 @@ final class ClientFaultsTest {
     await()
         .during(Duration.ofMillis(1_500))
         .atMost(MAX_WAIT)
-        .until(
-            () -> {
-              a.cut();
-              return version("around") == 0;
-            });
+        .until(() -> {
+          a.cut();
+          return version("around") == 0;
+        });
     a.heal();
     write.join();
   }
@@ -122,19 +121,18 @@ final class ClientFaultsTest {
     await()
         .atMost(MAX_WAIT)
         .pollInSameThread()
-        .until(
-            () -> {
-              try (StoreClient gone = connect(a)) {
-                gone.facts().put(Keys.desired("open"), DesiredState.replicas(1)).join();
-                a.hold();
-                CompletableFuture<?> unused =
-                    gone.facts().put(Keys.desired("late"), DesiredState.replicas(1));
-                assertDoesNotArrive("never");
-              }
-              a.heal();
-              assertDoesNotArrive("never");
-              return version("late") > 0;
-            });
+        .until(() -> {
+          try (StoreClient gone = connect(a)) {
+            gone.facts().put(Keys.desired("open"), DesiredState.replicas(1)).join();
+            a.hold();
+            CompletableFuture<?> unused =
+                gone.facts().put(Keys.desired("late"), DesiredState.replicas(1));
+            assertDoesNotArrive("never");
+          }
+          a.heal();
+          assertDoesNotArrive("never");
+          return version("late") > 0;
+        });
   }
 
   @Test

@@ -37,14 +37,13 @@ final class ConnectionStatusTest {
       store.isolate(first);
       await()
           .atMost(Duration.ofSeconds(60))
-          .until(
-              () ->
-                  client
-                      .connectionStatus()
-                      .join()
-                      .leader()
-                      .filter(id -> !id.equals("n" + first))
-                      .isPresent());
+          .until(() ->
+              client
+                  .connectionStatus()
+                  .join()
+                  .leader()
+                  .filter(id -> !id.equals("n" + first))
+                  .isPresent());
       store.kill((first + 1) % 3);
       store.kill((first + 2) % 3);
       assertThat(awaitState(client, State.NO_LEADER).problem())

@@ -216,13 +216,12 @@ final class ControllerFiguresTest {
           .controller("figures")
           .of(THING, "")
           .ttl(ttl)
-          .start(
-              pass -> {
-                long now = System.nanoTime();
-                pass.fact().map(Fact::modRevision).ifPresent(it -> begunNanos.put(it, now));
-                left.countDown();
-                return Next.done();
-              });
+          .start(pass -> {
+            long now = System.nanoTime();
+            pass.fact().map(Fact::modRevision).ifPresent(it -> begunNanos.put(it, now));
+            left.countDown();
+            return Next.done();
+          });
     }
   }
 
@@ -293,11 +292,10 @@ final class ControllerFiguresTest {
     }
     await().until(() -> passes.begunNanos.keySet().containsAll(acknowledged.keySet()));
     List<Double> millis = new ArrayList<>();
-    acknowledged.forEach(
-        (revision, nanos) -> {
-          long seen = Objects.requireNonNull(passes.begunNanos.get(revision));
-          millis.add(Math.max(0, seen - nanos) / 1e6);
-        });
+    acknowledged.forEach((revision, nanos) -> {
+      long seen = Objects.requireNonNull(passes.begunNanos.get(revision));
+      millis.add(Math.max(0, seen - nanos) / 1e6);
+    });
     say("write to pass, p50", percentile(millis, 0.5), "ms");
     say("write to pass, p99", percentile(millis, 0.99), "ms");
   }

@@ -49,9 +49,8 @@ final class ControllersPageTest {
       await().until(() -> list(store, "instance").size() == 3);
       Calls.await(store.facts().delete(web));
       await()
-          .until(
-              () ->
-                  list(store, "instance").isEmpty() && list(store, "deployment-status").isEmpty());
+          .until(() ->
+              list(store, "instance").isEmpty() && list(store, "deployment-status").isEmpty());
     }
   }
 
@@ -105,15 +104,14 @@ final class ControllersPageTest {
             "read cluster", false);
     cluster.permit("grant/bob", "name *\nrole bob");
     try (StoreClient bob = cluster.connect("bob")) {
-      rules.forEach(
-          (rule, allowed) -> {
-            cluster.permit("role/bob", rule);
-            assertThat(bob.facts().get(Keys.kind("running")).handle((it, e) -> it != null).join())
-                .as(rule)
-                .isEqualTo(allowed);
-            assertThatThrownBy(() -> bob.facts().get(Keys.kind("control")).join())
-                .hasMessageContaining("may not read kind/control");
-          });
+      rules.forEach((rule, allowed) -> {
+        cluster.permit("role/bob", rule);
+        assertThat(bob.facts().get(Keys.kind("running")).handle((it, e) -> it != null).join())
+            .as(rule)
+            .isEqualTo(allowed);
+        assertThatThrownBy(() -> bob.facts().get(Keys.kind("control")).join())
+            .hasMessageContaining("may not read kind/control");
+      });
     }
   }
 

@@ -105,13 +105,12 @@ final class FinishedJobsTest {
             .workers("b")
             .attempts(1)
             .keepFinished(Duration.ZERO)
-            .start(
-                job -> {
-                  if (down.get() && !job.item().equals("z")) {
-                    throw new IOException("down");
-                  }
-                  ran.add(job.item() + job.epoch());
-                })) {
+            .start(job -> {
+              if (down.get() && !job.item().equals("z")) {
+                throw new IOException("down");
+              }
+              ran.add(job.item() + job.epoch());
+            })) {
       Calls.await(store.claims().add("b", List.of("x", "y", "z")));
       until(() -> items("b").equals(List.of("x", "y")));
       assertThat(workers.status().givenUp()).isEqualTo(2);
@@ -175,9 +174,8 @@ final class FinishedJobsTest {
     }
     Workers workers = store.workers("old").keepFinished(Duration.ofDays(1)).start(job -> {});
     try (workers) {
-      until(
-          () ->
-              Calls.await(store.facts().get(Keys.claim("old/_removed/epoch"))).fact().isPresent());
+      until(() ->
+          Calls.await(store.facts().get(Keys.claim("old/_removed/epoch"))).fact().isPresent());
     }
     List<String> items = IntStream.range(0, 400).mapToObj(i -> "n" + i).toList();
     assertThat(Calls.await(store.claims().add("new", items))).isEqualTo(400);
@@ -226,11 +224,10 @@ final class FinishedJobsTest {
     Calls.await(store.claims().define("d", new Pool(Pool.Loss.IDLE, 0, 0, new Pool.Numbers(1, 1))));
     try (Workers workers =
         store.workers("d").keepFinished(Duration.ZERO).start(job -> ran.add(job.item()))) {
-      until(
-          () ->
-              workers.status().problems().stream()
-                  .map(Problem::cause)
-                  .anyMatch(cause -> cause.contains("listed items")));
+      until(() ->
+          workers.status().problems().stream()
+              .map(Problem::cause)
+              .anyMatch(cause -> cause.contains("listed items")));
       assertThat(ran).containsExactly("1");
     }
   }
@@ -268,12 +265,11 @@ final class FinishedJobsTest {
     Calls.await(store.claims().add("e", List.of("x", "y")));
     CountDownLatch finish = new CountDownLatch(1);
     try (Workers workers = store.workers("e").concurrency(2).start(job -> finish.await())) {
-      until(
-          () ->
-              workers
-                  .waitingFor()
-                  .toString()
-                  .matches(".*capacity in the pool: .*attempt 1 of item x.*"));
+      until(() ->
+          workers
+              .waitingFor()
+              .toString()
+              .matches(".*capacity in the pool: .*attempt 1 of item x.*"));
       finish.countDown();
       until(() -> workers.waitingFor().equals(List.of("an idle item")));
     }

@@ -105,11 +105,10 @@ final class HostNamesIT {
 
   private static void haltOnFailure() {
     Thread.currentThread()
-        .setUncaughtExceptionHandler(
-            (thread, failure) -> {
-              failure.printStackTrace();
-              Runtime.getRuntime().halt(1);
-            });
+        .setUncaughtExceptionHandler((thread, failure) -> {
+          failure.printStackTrace();
+          Runtime.getRuntime().halt(1);
+        });
   }
 
   /** A process with one node, and a relay whose name resolves late. */
@@ -151,13 +150,12 @@ final class HostNamesIT {
       URI metrics = URI.create("http://127.0.0.1:" + port + "/metrics");
       await()
           .atMost(MAX_WAIT)
-          .untilAsserted(
-              () -> {
-                try (InputStream in = metrics.toURL().openStream()) {
-                  assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8))
-                      .containsPattern("(?m)^stele_dns_failing_names\\S* " + count + "\\.0$");
-                }
-              });
+          .untilAsserted(() -> {
+            try (InputStream in = metrics.toURL().openStream()) {
+              assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8))
+                  .containsPattern("(?m)^stele_dns_failing_names\\S* " + count + "\\.0$");
+            }
+          });
     }
   }
 

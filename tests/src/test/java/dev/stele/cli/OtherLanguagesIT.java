@@ -153,15 +153,14 @@ final class OtherLanguagesIT {
 
   private void awaitRollouts() {
     Map<String, Long> desired = revisions("desired/%s/web", "/fact/modRevision");
-    eventually(
-        () -> {
-          for (String name : LANGUAGES) {
-            if (!programs.get(name).isAlive()) {
-              throw new IllegalStateException(name + " exited: " + output(name));
-            }
-          }
-          assertThat(revisions("rollout/%s/web", "/fact/body/toRevision")).isEqualTo(desired);
-        });
+    eventually(() -> {
+      for (String name : LANGUAGES) {
+        if (!programs.get(name).isAlive()) {
+          throw new IllegalStateException(name + " exited: " + output(name));
+        }
+      }
+      assertThat(revisions("rollout/%s/web", "/fact/body/toRevision")).isEqualTo(desired);
+    });
   }
 
   /** 0 for a lease that is not held. */

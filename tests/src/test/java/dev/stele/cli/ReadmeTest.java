@@ -102,18 +102,16 @@ final class ReadmeTest {
         StoreClient store = PatientClient.connect(cluster)) {
       String example = printingToAFile(theOneWith("store.controller("), cluster.endpoints().get(0));
       FutureTask<Boolean> running =
-          new FutureTask<>(
-              () -> {
-                code().run(example);
-                return true;
-              });
+          new FutureTask<>(() -> {
+            code().run(example);
+            return true;
+          });
       Thread main = new Thread(running);
       main.start();
       try {
-        WAIT.until(
-            () ->
-                running.isDone()
-                    || Calls.await(store.facts().get(Keys.kind("instance"))).fact().isPresent());
+        WAIT.until(() ->
+            running.isDone()
+                || Calls.await(store.facts().get(Keys.kind("instance"))).fact().isPresent());
         if (running.isDone()) {
           running.get(); // Throws the example's failure.
         }
@@ -142,11 +140,10 @@ final class ReadmeTest {
 
   private static void awaitInstances(StoreClient store, List<String> bodies) {
     FactKind<String> kind = Kinds.json("instance");
-    WAIT.untilAsserted(
-        () ->
-            assertThat(Calls.await(store.facts().list(kind, "", ListOptions.defaults())).facts())
-                .extracting(Fact::body)
-                .isEqualTo(bodies));
+    WAIT.untilAsserted(() ->
+        assertThat(Calls.await(store.facts().list(kind, "", ListOptions.defaults())).facts())
+            .extracting(Fact::body)
+            .isEqualTo(bodies));
   }
 
   /** Other tests share standard output, so the example prints to a file instead. */

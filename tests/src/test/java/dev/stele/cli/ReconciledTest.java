@@ -30,11 +30,10 @@ final class ReconciledTest {
                 .controller("web")
                 .of(Kinds.DESIRED, "prod/")
                 .named("web-1")
-                .start(
-                    pass ->
-                        pass.fact().filter(fact -> fact.body().replicas() > 5).isPresent()
-                            ? Next.stuck("too many")
-                            : Next.done())) {
+                .start(pass ->
+                    pass.fact().filter(fact -> fact.body().replicas() > 5).isPresent()
+                        ? Next.stuck("too many")
+                        : Next.done())) {
       assertThat(put(store, 3).applied()).isTrue();
       AppliedReport refused = put(store, 9);
       assertThat(refused.applied()).isFalse();

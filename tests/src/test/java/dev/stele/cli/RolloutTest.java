@@ -88,12 +88,11 @@ final class RolloutTest {
     return store
         .config(ring, document -> Integer.parseInt(document.text()))
         .named(name)
-        .onChange(
-            port -> {
-              if (port > 65_535) {
-                throw new IllegalArgumentException("port " + port);
-              }
-            })
+        .onChange(port -> {
+          if (port > 65_535) {
+            throw new IllegalArgumentException("port " + port);
+          }
+        })
         .start();
   }
 

@@ -73,11 +73,10 @@ final class SecureExtensionTest {
         List.of("b/2", "c/2").forEach(name -> put(admin, name));
         await()
             .atMost(Duration.ofSeconds(30))
-            .untilAsserted(
-                () ->
-                    assertThat(informer.view().list(Kinds.DESIRED, ""))
-                        .map(fact -> fact.key().name())
-                        .containsExactly("a/1", "c/2"));
+            .untilAsserted(() ->
+                assertThat(informer.view().list(Kinds.DESIRED, ""))
+                    .map(fact -> fact.key().name())
+                    .containsExactly("a/1", "c/2"));
       }
     }
   }

@@ -105,22 +105,20 @@ final class ShardedControllerTest {
             .shards(4)
             .named("web")
             .workers(16)
-            .start(
-                pass -> {
-                  oldTokens.put(pass.key().name(), pass.token());
-                  running.incrementAndGet();
-                  finish.await();
-                  return Next.done();
-                });
+            .start(pass -> {
+              oldTokens.put(pass.key().name(), pass.token());
+              running.incrementAndGet();
+              finish.await();
+              return Next.done();
+            });
     until(() -> running.get() == 16);
 
     Controller second =
-        joining.start(
-            pass -> {
-              newTokens.put(pass.key().name(), pass.token());
-              long replicas = pass.fact().orElseThrow().body().replicas();
-              return replicas > 5 ? Next.stuck("too many") : Next.done();
-            });
+        joining.start(pass -> {
+          newTokens.put(pass.key().name(), pass.token());
+          long replicas = pass.fact().orElseThrow().body().replicas();
+          return replicas > 5 ? Next.stuck("too many") : Next.done();
+        });
     until(() -> first.status().problems().toString().contains("hand over shard"));
     assertThat(shards(first).owned()).hasSize(4);
     second.awaitReady(MAX_WAIT);

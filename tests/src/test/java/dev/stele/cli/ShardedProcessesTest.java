@@ -49,13 +49,12 @@ final class ShardedProcessesTest {
             .controller("web")
             .of(Kinds.DESIRED, "web/")
             .shards(SHARDS)
-            .start(
-                pass -> {
-                  Thread.sleep(50);
-                  long round = pass.fact().orElseThrow().body().replicas();
-                  System.out.println(round + " " + pass.key().name());
-                  return Next.done();
-                });
+            .start(pass -> {
+              Thread.sleep(50);
+              long round = pass.fact().orElseThrow().body().replicas();
+              System.out.println(round + " " + pass.key().name());
+              return Next.done();
+            });
         System.in.readAllBytes();
       }
     }
@@ -79,12 +78,11 @@ final class ShardedProcessesTest {
             .redirectErrorStream(true)
             .start();
     processes.add(process);
-    new Thread(
-            () ->
-                process
-                    .inputReader(StandardCharsets.UTF_8)
-                    .lines()
-                    .forEach(line -> doneNanos.putIfAbsent(line, System.nanoTime())))
+    new Thread(() ->
+        process
+            .inputReader(StandardCharsets.UTF_8)
+            .lines()
+            .forEach(line -> doneNanos.putIfAbsent(line, System.nanoTime())))
         .start();
   }
 
@@ -95,14 +93,12 @@ final class ShardedProcessesTest {
   private static void awaitShares(StoreClient store, Long... shares) {
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () ->
-                assertThat(
-                        leases(store).stream()
-                            .collect(
-                                Collectors.groupingBy(LeaseInfo::holder, Collectors.counting()))
-                            .values())
-                    .containsExactlyInAnyOrder(shares));
+        .untilAsserted(() ->
+            assertThat(
+                    leases(store).stream()
+                        .collect(Collectors.groupingBy(LeaseInfo::holder, Collectors.counting()))
+                        .values())
+                .containsExactlyInAnyOrder(shares));
   }
 
   /** Changes all keys, and returns how many seconds after the start each was reconciled. */

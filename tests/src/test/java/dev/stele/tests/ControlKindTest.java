@@ -31,15 +31,14 @@ final class ControlKindTest {
                 .controller("machines")
                 .of(Kinds.DESIRED, "")
                 .effects()
-                .start(
-                    pass -> {
-                      if (pass.key().name().equals("probe")) {
-                        watching.countDown();
-                      } else {
-                        pass.once("rent", id -> rented.countDown());
-                      }
-                      return Next.done();
-                    })) {
+                .start(pass -> {
+                  if (pass.key().name().equals("probe")) {
+                    watching.countDown();
+                  } else {
+                    pass.once("rent", id -> rented.countDown());
+                  }
+                  return Next.done();
+                })) {
       store.facts().put(Keys.desired("probe"), DesiredState.replicas(1)).join();
       assertThat(watching.await(30, TimeUnit.SECONDS)).isTrue();
       store.facts().delete(Keys.kind("control")).join();

@@ -109,11 +109,10 @@ final class ElectorTest {
     try (Elector elector =
         client
             .elector("controllers/billing")
-            .start(
-                term -> {
-                  terms.add(term);
-                  awaitUninterruptibly(returns);
-                })) {
+            .start(term -> {
+              terms.add(term);
+              awaitUninterruptibly(returns);
+            })) {
       Term first = nextTerm();
       other.leases().release(first.lease().ref()).join();
       await().atMost(TIMEOUT).until(() -> elector.status().state() == ElectorState.ENDING);
@@ -148,11 +147,10 @@ final class ElectorTest {
     try (Elector elector =
         client
             .elector("controllers/billing")
-            .start(
-                term -> {
-                  terms.add(term);
-                  throw new StackOverflowError("too deep");
-                })) {
+            .start(term -> {
+              terms.add(term);
+              throw new StackOverflowError("too deep");
+            })) {
       nextTerm();
       var pausing =
           await().atMost(TIMEOUT).until(elector::status, it -> it.state() == ElectorState.PAUSING);
@@ -166,11 +164,10 @@ final class ElectorTest {
     Elector elector =
         client
             .elector("controllers/billing")
-            .start(
-                term -> {
-                  terms.add(term);
-                  new CountDownLatch(1).await();
-                });
+            .start(term -> {
+              terms.add(term);
+              new CountDownLatch(1).await();
+            });
     nextTerm();
     elector.close();
     await().atMost(TIMEOUT).until(() -> other.leases().get("controllers/billing").join().isEmpty());
@@ -186,13 +183,11 @@ final class ElectorTest {
             .controller("web")
             .of(Kinds.DESIRED, "prod/")
             .owns(RUNNING, "prod/")
-            .start(
-                pass -> {
-                  DesiredState wanted = pass.fact().orElseThrow().body();
-                  pass.put(
-                      FactKey.of(RUNNING, pass.key().name()), String.valueOf(wanted.replicas()));
-                  return Next.done();
-                });
+            .start(pass -> {
+              DesiredState wanted = pass.fact().orElseThrow().body();
+              pass.put(FactKey.of(RUNNING, pass.key().name()), String.valueOf(wanted.replicas()));
+              return Next.done();
+            });
     awaitRunning("3");
     other.facts().put(Keys.desired("prod/web"), DesiredState.replicas(5)).join();
     awaitRunning("5");
@@ -207,8 +202,7 @@ final class ElectorTest {
     FactKey<String> key = FactKey.of(RUNNING, "prod/web");
     await()
         .atMost(TIMEOUT)
-        .until(
-            () ->
-                other.facts().get(key).join().fact().map(Fact::body).equals(Optional.of(replicas)));
+        .until(() ->
+            other.facts().get(key).join().fact().map(Fact::body).equals(Optional.of(replicas)));
   }
 }

@@ -157,12 +157,11 @@ final class EndToEndTest {
     return store
         .controller("web")
         .of(Kinds.DESIRED, "controlled/")
-        .start(
-            pass -> {
-              long replicas = pass.fact().orElseThrow().body().replicas();
-              reconciled.add(new Reconciled(process, replicas, pass.token()));
-              return Next.done();
-            });
+        .start(pass -> {
+          long replicas = pass.fact().orElseThrow().body().replicas();
+          reconciled.add(new Reconciled(process, replicas, pass.token()));
+          return Next.done();
+        });
   }
 
   private static StoreClient connect(List<String> endpoints) {

@@ -185,18 +185,17 @@ final class FencedLockTest {
       await()
           .atMost(30, SECONDS)
           .ignoreException(ExecutionException.class)
-          .untilAsserted(
-              () -> {
-                requests.set(0);
-                List<Task<Boolean>> waiters = new ArrayList<>();
-                for (int i = 0; i < 20; i++) {
-                  waiters.add(start(() -> lock.tryLock(500, MILLISECONDS)));
-                }
-                for (Task<Boolean> waiter : waiters) {
-                  assertThat(waiter.result()).isFalse();
-                }
-                assertThat(requests).hasValueBetween(1, 10);
-              });
+          .untilAsserted(() -> {
+            requests.set(0);
+            List<Task<Boolean>> waiters = new ArrayList<>();
+            for (int i = 0; i < 20; i++) {
+              waiters.add(start(() -> lock.tryLock(500, MILLISECONDS)));
+            }
+            for (Task<Boolean> waiter : waiters) {
+              assertThat(waiter.result()).isFalse();
+            }
+            assertThat(requests).hasValueBetween(1, 10);
+          });
       theirs.unlock();
       assertThat(first.result()).isPositive();
     }

@@ -47,10 +47,9 @@ final class KeptMemberOutageTest {
     long start = System.nanoTime();
     await(after)
         .atMost(limit)
-        .until(
-            () ->
-                members.stream().allMatch(member -> member.current().isPresent())
-                    && observer.services().resolveHealthy("web").join().size() == members.size());
+        .until(() ->
+            members.stream().allMatch(member -> member.current().isPresent())
+                && observer.services().resolveHealthy("web").join().size() == members.size());
     long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
     System.out.println(members.size() + " services discoverable " + millis + " ms after " + after);
   }

@@ -130,13 +130,12 @@ final class KeptMemberTest {
     BlockingQueue<Incarnation> seen = new LinkedBlockingQueue<>();
     KeptMember member = admin.members().keepRegistered(service("state"));
     AtomicBoolean failing = new AtomicBoolean(true);
-    member.addListener(
-        it -> {
-          if (failing.get()) {
-            throw new IllegalStateException("a listener's bug");
-          }
-          seen.add(it);
-        });
+    member.addListener(it -> {
+      if (failing.get()) {
+        throw new IllegalStateException("a listener's bug");
+      }
+      seen.add(it);
+    });
     eventually(() -> member.problems().toString().contains("a listener's bug"));
     failing.set(false);
     Incarnation first = next(seen);
@@ -294,11 +293,10 @@ final class KeptMemberTest {
                 valid.withMember(new Member(ADDRESS, 0, Map.of(), Health.LOST, Map.of())),
             "the service", valid.withEndpoint(Endpoint.of("", ADDRESS)),
             "two endpoints", valid.withEndpoint(Endpoint.of("a", ADDRESS)))
-        .forEach(
-            (cause, invalid) ->
-                assertThatThrownBy(() -> admin.members().keepRegistered(invalid))
-                    .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessageContaining(cause));
+        .forEach((cause, invalid) ->
+            assertThatThrownBy(() -> admin.members().keepRegistered(invalid))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageContaining(cause));
   }
 
   @Test

@@ -149,30 +149,26 @@ final class LockEquivalenceTest {
                 .put(Keys.desired("watched/" + place), DesiredState.replicas(1))
                 .join()
                 .modRevision();
-        yield on(
-            task ->
-                store
-                    .watch(Selector.prefix("desired/watched/"))
-                    .from(revision)
-                    .start(batch -> task.run()));
+        yield on(task ->
+            store
+                .watch(Selector.prefix("desired/watched/"))
+                .from(revision)
+                .start(batch -> task.run()));
       }
       case LEASE_LISTENERS -> {
         LeaseHandle lease = store.leases().acquireAnonymous(LeaseOptions.ttl(TTL)).join();
-        yield on(
-            task ->
-                lease.addListener(
-                    (handle, status) -> {
-                      if (status.state() == LeaseState.HELD) {
-                        task.run();
-                      }
-                    }));
+        yield on(task ->
+            lease.addListener((handle, status) -> {
+              if (status.state() == LeaseState.HELD) {
+                task.run();
+              }
+            }));
       }
       case LEASE_TASKS -> {
         LeaseHandle lease = store.leases().acquireAnonymous(LeaseOptions.ttl(TTL)).join();
-        yield on(
-            task -> {
-              CompletableFuture<?> unused = lease.run(Executors.callable(task));
-            });
+        yield on(task -> {
+          CompletableFuture<?> unused = lease.run(Executors.callable(task));
+        });
       }
     };
   }
@@ -193,14 +189,13 @@ final class LockEquivalenceTest {
         locker
             .facts()
             .get(Keys.desired("any"))
-            .thenRun(
-                () -> {
-                  if (Thread.currentThread().equals(caller) && !returned.get()) {
-                    inCallback(task);
-                  } else {
-                    task.run();
-                  }
-                });
+            .thenRun(() -> {
+              if (Thread.currentThread().equals(caller) && !returned.get()) {
+                inCallback(task);
+              } else {
+                task.run();
+              }
+            });
     returned.set(true);
   }
 

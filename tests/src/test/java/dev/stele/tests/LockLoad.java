@@ -85,29 +85,27 @@ final class LockLoad {
 
   private void contend() throws Exception {
     CyclicBarrier start = new CyclicBarrier(threads);
-    onAllThreads(
-        () -> {
-          start.await();
-          try (FencedLock.Hold hold = client.lock(PREFIX + "contended", TTL).hold()) {
-            int seen = entries;
-            assertThat(client.leases().get(hold.lease().name()).join().orElseThrow().lease())
-                .isEqualTo(hold.lease().ref());
-            entries = seen + 1;
-          }
-          return true;
-        });
+    onAllThreads(() -> {
+      start.await();
+      try (FencedLock.Hold hold = client.lock(PREFIX + "contended", TTL).hold()) {
+        int seen = entries;
+        assertThat(client.leases().get(hold.lease().name()).join().orElseThrow().lease())
+            .isEqualTo(hold.lease().ref());
+        entries = seen + 1;
+      }
+      return true;
+    });
     assertThat(entries).isEqualTo(threads);
   }
 
   private void lockNames(String prefix, int count) throws Exception {
     AtomicInteger next = new AtomicInteger();
-    onAllThreads(
-        () -> {
-          for (int i = next.getAndIncrement(); i < count; i = next.getAndIncrement()) {
-            client.lock(PREFIX + prefix + i, TTL).hold().close();
-          }
-          return true;
-        });
+    onAllThreads(() -> {
+      for (int i = next.getAndIncrement(); i < count; i = next.getAndIncrement()) {
+        client.lock(PREFIX + prefix + i, TTL).hold().close();
+      }
+      return true;
+    });
   }
 
   private void onAllThreads(Callable<Boolean> work) throws Exception {

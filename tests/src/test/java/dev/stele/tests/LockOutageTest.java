@@ -78,11 +78,10 @@ final class LockOutageTest {
         }
       }
       FutureTask<Boolean> waiter =
-          new FutureTask<>(
-              () -> {
-                lock.hold().close();
-                return true;
-              });
+          new FutureTask<>(() -> {
+            lock.hold().close();
+            return true;
+          });
       new Thread(waiter).start();
       await().atMost(Duration.ofSeconds(25)).until(() -> warnings() > 0);
       STORE.mend();

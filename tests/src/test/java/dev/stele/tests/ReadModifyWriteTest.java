@@ -139,15 +139,14 @@ final class ReadModifyWriteTest {
         client
             .controller("arrays")
             .of(Kinds.raw("doc"), key.name())
-            .start(
-                pass -> {
-                  byte[] body = pass.fact().orElseThrow().body();
-                  while (body[0] < '3') {
-                    body[0]++;
-                    pass.put(pass.key(), body);
-                  }
-                  return Next.done();
-                });
+            .start(pass -> {
+              byte[] body = pass.fact().orElseThrow().body();
+              while (body[0] < '3') {
+                body[0]++;
+                pass.put(pass.key(), body);
+              }
+              return Next.done();
+            });
     awaitBound("3");
   }
 
@@ -223,12 +222,11 @@ final class ReadModifyWriteTest {
       for (int i = 0; i < 64; i++) {
         Facts own = clients.get(i % 4).facts();
         all.add(
-            threads.submit(
-                () -> {
-                  while (left.getAndDecrement() > 0) {
-                    own.update(key, ReadModifyWriteTest::increment).join();
-                  }
-                }));
+            threads.submit(() -> {
+              while (left.getAndDecrement() > 0) {
+                own.update(key, ReadModifyWriteTest::increment).join();
+              }
+            }));
       }
       for (Future<?> thread : all) {
         thread.get();

@@ -142,16 +142,15 @@ final class SharedLocksTest {
             theirs.readLock())) {
       boolean shares = places.size() == 1 || places.size() == 2;
       places.add(
-          start(
-              () -> {
-                try (FencedLock.Hold hold = lock.hold()) {
-                  if (shares) {
-                    together.countDown();
-                    together.await();
-                  }
-                  return entered.incrementAndGet();
-                }
-              }));
+          start(() -> {
+            try (FencedLock.Hold hold = lock.hold()) {
+              if (shares) {
+                together.countDown();
+                together.await();
+              }
+              return entered.incrementAndGet();
+            }
+          }));
       awaitTickets(places.size() + 1);
     }
     assertThat(theirs.readLock().tryLock()).as("a reader behind a waiting writer").isFalse();
@@ -245,20 +244,19 @@ final class SharedLocksTest {
     assertThat(client.semaphore(name, 5, TTL).tryAcquire()).as("while it stays").isEmpty();
     other.leases().release(staying).join();
     // A starved store may use up the time for another look.
-    eventually(
-        () -> {
-          LeaseRef leaving = join.get();
-          AtomicInteger requests = new AtomicInteger();
-          Runnable leaveAfterGrantAndList =
-              () -> {
-                if (requests.incrementAndGet() == 3) {
-                  other.leases().release(leaving).join();
-                }
-              };
-          try (StoreClient trying = observed(leaveAfterGrantAndList)) {
-            return trying.semaphore(name, 5, TTL).tryAcquire().isPresent();
-          }
-        });
+    eventually(() -> {
+      LeaseRef leaving = join.get();
+      AtomicInteger requests = new AtomicInteger();
+      Runnable leaveAfterGrantAndList =
+          () -> {
+            if (requests.incrementAndGet() == 3) {
+              other.leases().release(leaving).join();
+            }
+          };
+      try (StoreClient trying = observed(leaveAfterGrantAndList)) {
+        return trying.semaphore(name, 5, TTL).tryAcquire().isPresent();
+      }
+    });
   }
 
   /** The whole burst takes several seconds, but no response takes one. */
@@ -275,15 +273,14 @@ final class SharedLocksTest {
     await()
         .atMost(60, SECONDS)
         .ignoreException(ExecutionException.class)
-        .untilAsserted(
-            () -> {
-              for (Task<Boolean> call :
-                  IntStream.range(0, 150)
-                      .mapToObj(i -> start(() -> recipe.pass(client, name, TTL, 1, MILLISECONDS)))
-                      .toList()) {
-                assertThat(call.result()).isEqualTo(free);
-              }
-            });
+        .untilAsserted(() -> {
+          for (Task<Boolean> call :
+              IntStream.range(0, 150)
+                  .mapToObj(i -> start(() -> recipe.pass(client, name, TTL, 1, MILLISECONDS)))
+                  .toList()) {
+            assertThat(call.result()).isEqualTo(free);
+          }
+        });
     link.heal();
   }
 
@@ -523,11 +520,10 @@ final class SharedLocksTest {
     registry
         .observationConfig()
         .observationHandler(context -> true)
-        .observationPredicate(
-            (request, context) -> {
-              beforeRequest.run();
-              return true;
-            });
+        .observationPredicate((request, context) -> {
+          beforeRequest.run();
+          return true;
+        });
     return StoreClient.builder()
         .endpoints(STORE.endpoints())
         .requestTimeout(Duration.ofSeconds(30))

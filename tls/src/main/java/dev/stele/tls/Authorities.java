@@ -207,10 +207,9 @@ record Authorities(
 
   private static boolean mayAnchor(X509Certificate ca, List<X509Certificate> chain) {
     return chain.stream()
-        .anyMatch(
-            one ->
-                isIssuer(ca, one)
-                    || one.getSubjectX500Principal().equals(ca.getSubjectX500Principal()));
+        .anyMatch(one ->
+            isIssuer(ca, one)
+                || one.getSubjectX500Principal().equals(ca.getSubjectX500Principal()));
   }
 
   private static void checkNames(X509Certificate ca, List<X509Certificate> path)

@@ -168,10 +168,8 @@ public final class EtcdTls implements ServerTls {
         .map(why -> "the etcd listener's old certificates stay in use, because " + why.getMessage())
         .or(() -> TlsContext.expiryAlarm(now.own().stream(), clock.instant()))
         .or(() -> now.clients().flatMap(cas -> cas.graceAlarm(clock.instant())))
-        .or(
-            () ->
-                now.clients()
-                    .flatMap(cas -> TlsContext.expiryAlarm(cas.current(), clock.instant())));
+        .or(() ->
+            now.clients().flatMap(cas -> TlsContext.expiryAlarm(cas.current(), clock.instant())));
   }
 
   @Override

@@ -129,9 +129,8 @@ public final class PemFiles {
     return PrivateKeys.pkcs8(bytes)
         .or(() -> PrivateKeys.pkcs1(bytes))
         .or(() -> PrivateKeys.sec1(bytes))
-        .orElseThrow(
-            () ->
-                new CertificateProblem(file + " contains no private key (\"BEGIN PRIVATE KEY\")"));
+        .orElseThrow(() ->
+            new CertificateProblem(file + " contains no private key (\"BEGIN PRIVATE KEY\")"));
   }
 
   private static PrivateKey key(Path file, Block block) throws CertificateProblem {

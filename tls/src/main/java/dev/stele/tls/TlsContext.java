@@ -428,13 +428,12 @@ public final class TlsContext implements ServerTls {
     return certificates
         .filter(certificate -> expiresSoon(certificate, now))
         .min(Comparator.comparing(X509Certificate::getNotAfter))
-        .map(
-            first ->
-                "the certificate of %s %s at %s"
-                    .formatted(
-                        CertificateName.display(first),
-                        now.isAfter(first.getNotAfter().toInstant()) ? "expired" : "expires",
-                        first.getNotAfter().toInstant()));
+        .map(first ->
+            "the certificate of %s %s at %s"
+                .formatted(
+                    CertificateName.display(first),
+                    now.isAfter(first.getNotAfter().toInstant()) ? "expired" : "expires",
+                    first.getNotAfter().toInstant()));
   }
 
   /**
@@ -604,15 +603,14 @@ public final class TlsContext implements ServerTls {
   private Optional<Peer> peer(X509Certificate[] chain) {
     X509Certificate certificate = chain[0];
     return name(certificate)
-        .map(
-            name ->
-                new Peer(
-                    name,
-                    nodeId(name),
-                    CertificateName.fingerprint(certificate),
-                    CertificateName.keyFingerprint(certificate),
-                    certificate.getNotAfter().toInstant(),
-                    hostsNode(nodeHosts(chain))));
+        .map(name ->
+            new Peer(
+                name,
+                nodeId(name),
+                CertificateName.fingerprint(certificate),
+                CertificateName.keyFingerprint(certificate),
+                certificate.getNotAfter().toInstant(),
+                hostsNode(nodeHosts(chain))));
   }
 
   private Optional<CertificateName> name(X509Certificate certificate) {

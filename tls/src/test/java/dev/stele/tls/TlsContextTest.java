@@ -282,10 +282,9 @@ final class TlsContextTest {
 
   private static void assertRefused(SSLEngine caller, TlsContext node, String... words) {
     assertThatThrownBy(() -> connect(caller, node.serverEngine()))
-        .satisfies(
-            failure ->
-                assertThat(CertificateProblem.behind(failure).orElseThrow())
-                    .hasMessageContainingAll(words));
+        .satisfies(failure ->
+            assertThat(CertificateProblem.behind(failure).orElseThrow())
+                .hasMessageContainingAll(words));
   }
 
   /** Lets both ends speak until they can send data, and sends a byte, as an answer does. */

@@ -153,18 +153,17 @@ public final class BenchCompareCommand extends OutputCommand {
     Ports ports = out.ports();
     List<Contender> contenders = contenders();
     Plan plan =
-        Ranges.checked(
-            () ->
-                new Plan(
-                    (quick ? Times.QUICK : headline ? Times.HEADLINE : Times.FULL)
-                        .with(warmupSeconds, restartKeys),
-                    rounds == null ? quick ? QUICK_ROUNDS : FULL_ROUNDS : rounds,
-                    only.length == 0
-                        ? headline ? Plan.HEADLINE : List.of(Row.values())
-                        : Stream.of(only).flatMap(BenchCompareCommand::rows).toList(),
-                    contenders,
-                    directory.resolve("data"),
-                    only.length == 0));
+        Ranges.checked(() ->
+            new Plan(
+                (quick ? Times.QUICK : headline ? Times.HEADLINE : Times.FULL)
+                    .with(warmupSeconds, restartKeys),
+                rounds == null ? quick ? QUICK_ROUNDS : FULL_ROUNDS : rounds,
+                only.length == 0
+                    ? headline ? Plan.HEADLINE : List.of(Row.values())
+                    : Stream.of(only).flatMap(BenchCompareCommand::rows).toList(),
+                contenders,
+                directory.resolve("data"),
+                only.length == 0));
     if (page != null && !Report.isPage(terminal().resolve(page))) {
       throw CliException.badInput(
           "--page", page + " has no generated results; name docs/internals/performance.md");
@@ -223,10 +222,9 @@ public final class BenchCompareCommand extends OutputCommand {
     return Stream.of(Row.values())
         .filter(row -> row.id().equals(id))
         .findFirst()
-        .orElseThrow(
-            () ->
-                CliException.badInput(
-                    "--only", "unknown row '" + id + "'; the rows are " + new RowIds()));
+        .orElseThrow(() ->
+            CliException.badInput(
+                "--only", "unknown row '" + id + "'; the rows are " + new RowIds()));
   }
 
   private List<Contender> contenders() throws IOException {

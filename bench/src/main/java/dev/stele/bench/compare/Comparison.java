@@ -92,9 +92,8 @@ final class Comparison {
       say(turn, "failed: " + problem);
       turn.steps().stream()
           .skip(samples.size() - before)
-          .forEach(
-              step ->
-                  samples.add(new Results.Sample(turn.round(), step, Optional.empty(), problem)));
+          .forEach(step ->
+              samples.add(new Results.Sample(turn.round(), step, Optional.empty(), problem)));
     }
     say(turn, "its logs are in " + directory);
   }

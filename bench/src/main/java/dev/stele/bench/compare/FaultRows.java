@@ -40,11 +40,10 @@ public final class FaultRows {
     CompletableFuture<Long> recoveredNanos = new CompletableFuture<>();
     List<LoopOperation> clients = new ArrayList<>();
     for (LoopOperation write : Operations.of(Row.FAILOVER, driver).clients()) {
-      clients.add(
-          due ->
-              exited.get()
-                  ? write.start(due).thenRun(() -> recoveredNanos.complete(clock.getAsLong()))
-                  : write.start(due));
+      clients.add(due ->
+          exited.get()
+              ? write.start(due).thenRun(() -> recoveredNanos.complete(clock.getAsLong()))
+              : write.start(due));
     }
     LoadRunner.Phase kill =
         meter -> {

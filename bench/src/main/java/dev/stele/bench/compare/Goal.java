@@ -91,15 +91,14 @@ record Goal(Row row, Client client, double must, double aim) {
       of(pair)
           .filter(goal -> goal.mark(pair.ratio()).equals(SHORT))
           .map(goal -> (goal.row.unit.isRate() ? "at least " : "at most ") + goal.must + "×")
-          .ifPresent(
-              must ->
-                  missed.add(
-                      what
-                          + pair.ratio().times()
-                          + " of "
-                          + pair.peer().name()
-                          + "'s, must be "
-                          + must));
+          .ifPresent(must ->
+              missed.add(
+                  what
+                      + pair.ratio().times()
+                      + " of "
+                      + pair.peer().name()
+                      + "'s, must be "
+                      + must));
       pair.p99()
           .filter(p99 -> pair.isAgainstEtcd() && p99Mark(pair.row(), p99).equals(SHORT))
           .ifPresent(p99 -> missed.add(what + "p99 " + p99.times() + " of etcd's"));

@@ -62,14 +62,13 @@ public record Grid(List<String> heads, List<List<String>> rows) {
     return new Grid(
         List.of("row", "of", "peer", "result / peer's", "p99 / peer's"),
         results.pairings().stream()
-            .map(
-                pair ->
-                    List.of(
-                        results.plan().title(pair.row()),
-                        pair.contender().name(),
-                        pair.peer().name(),
-                        pair.ratio().text(),
-                        pair.p99().map(Ratio::text).orElse("")))
+            .map(pair ->
+                List.of(
+                    results.plan().title(pair.row()),
+                    pair.contender().name(),
+                    pair.peer().name(),
+                    pair.ratio().text(),
+                    pair.p99().map(Ratio::text).orElse("")))
             .toList());
   }
 

@@ -142,18 +142,16 @@ record Plan(
     List<Contender> earlierClients =
         contenders.stream()
             .takeWhile(other -> !other.equals(contender))
-            .filter(
-                other ->
-                    other.servers().equals(contender.servers())
-                        && other.security() == contender.security())
+            .filter(other ->
+                other.servers().equals(contender.servers())
+                    && other.security() == contender.security())
             .toList();
     return rows.stream()
         .filter(contender::supports)
         .filter(row -> !abridged || !contender.isBaseline() || REGRESSION.contains(row))
-        .filter(
-            row ->
-                earlierClients.stream().noneMatch(other -> other.supports(row))
-                    || (abridged ? MAIN.contains(row) : !row.isPerCluster()))
+        .filter(row ->
+            earlierClients.stream().noneMatch(other -> other.supports(row))
+                || (abridged ? MAIN.contains(row) : !row.isPerCluster()))
         .toList();
   }
 

@@ -85,9 +85,8 @@ record Report(Results results, String command) {
     text.append("- Machine: ").append(results.machine().text()).append('\n');
     results.servers().stream()
         .filter(servers -> servers.missing().isEmpty())
-        .forEach(
-            servers ->
-                text.append("- Version: ").append(servers.describe().version()).append('\n'));
+        .forEach(servers ->
+            text.append("- Version: ").append(servers.describe().version()).append('\n'));
     text.append("- Rounds: ").append(results.plan().rounds()).append("\n\n");
     Optional<String> svg = BarChart.svg(results);
     if (svg.isPresent()) {
@@ -234,19 +233,17 @@ record Report(Results results, String command) {
             .put("ratio", rounded(pair.ratio().value()))
             .put("verdict", pair.ratio().verdict().text());
     Goal.of(pair)
-        .ifPresent(
-            goal ->
-                object
-                    .put("must", goal.must())
-                    .put("aim", goal.aim())
-                    .put("mark", goal.mark(pair.ratio())));
+        .ifPresent(goal ->
+            object
+                .put("must", goal.must())
+                .put("aim", goal.aim())
+                .put("mark", goal.mark(pair.ratio())));
     pair.p99()
-        .ifPresent(
-            p99 ->
-                object
-                    .put("p99Ratio", rounded(p99.value()))
-                    .put("p99Mark", Goal.p99Mark(pair.row(), p99))
-                    .put("p99Verdict", p99.verdict().text()));
+        .ifPresent(p99 ->
+            object
+                .put("p99Ratio", rounded(p99.value()))
+                .put("p99Mark", Goal.p99Mark(pair.row(), p99))
+                .put("p99Verdict", p99.verdict().text()));
     return object;
   }
 }

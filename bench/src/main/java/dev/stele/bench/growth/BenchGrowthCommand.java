@@ -82,14 +82,13 @@ public final class BenchGrowthCommand extends OutputCommand {
   @Override
   public Integer call() throws IOException {
     GrowthPlan plan =
-        Ranges.checked(
-            () ->
-                new GrowthPlan(
-                    numbers("--facts", facts),
-                    numbers("--nodes", nodes),
-                    numbers("--watchers", watchers),
-                    warmup,
-                    duration));
+        Ranges.checked(() ->
+            new GrowthPlan(
+                numbers("--facts", facts),
+                numbers("--nodes", nodes),
+                numbers("--watchers", watchers),
+                warmup,
+                duration));
     Ports ports = out.ports();
     String launcher = terminal().environment().get("STELE_LAUNCHER");
     if (launcher == null) {

@@ -71,13 +71,12 @@ record Finding(
             .put("watchers", watchers)
             .put("unit", what.unit());
     return measured
-        .map(
-            found ->
-                object
-                    .put("value", ReportLines.rounded(found.value()))
-                    .put("p50Millis", ReportLines.rounded(found.latency().p50Millis()))
-                    .put("p99Millis", ReportLines.rounded(found.latency().p99Millis()))
-                    .put("note", found.note()))
+        .map(found ->
+            object
+                .put("value", ReportLines.rounded(found.value()))
+                .put("p50Millis", ReportLines.rounded(found.latency().p50Millis()))
+                .put("p99Millis", ReportLines.rounded(found.latency().p99Millis()))
+                .put("note", found.note()))
         .orElseGet(() -> object.put("problem", problem));
   }
 }

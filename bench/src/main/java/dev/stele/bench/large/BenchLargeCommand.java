@@ -127,11 +127,10 @@ public final class BenchLargeCommand extends OutputCommand {
   static List<String> memoryProblems(Map<String, Long> peaks) {
     return peaks.entrySet().stream()
         .filter(peak -> peak.getValue() == 0 || peak.getValue() >= RSS_LIMIT_BYTES)
-        .map(
-            peak ->
-                "the RSS of "
-                    + peak.getKey()
-                    + (peak.getValue() == 0 ? " is unknown" : " reached 550 MB"))
+        .map(peak ->
+            "the RSS of "
+                + peak.getKey()
+                + (peak.getValue() == 0 ? " is unknown" : " reached 550 MB"))
         .toList();
   }
 
@@ -143,17 +142,15 @@ public final class BenchLargeCommand extends OutputCommand {
     ObjectNode json = Json.object();
     List<String> lines = new ArrayList<>();
     ObjectNode steps = json.putObject("stepMillis");
-    times.forEach(
-        (step, took) -> {
-          steps.put(step, took.toMillis());
-          lines.add(String.format(Locale.ROOT, "%-16s %7.1f s", step, took.toMillis() / 1e3));
-        });
+    times.forEach((step, took) -> {
+      steps.put(step, took.toMillis());
+      lines.add(String.format(Locale.ROOT, "%-16s %7.1f s", step, took.toMillis() / 1e3));
+    });
     ObjectNode memory = json.putObject("peakRssBytes");
-    peaks.forEach(
-        (process, bytes) -> {
-          memory.put(process, bytes);
-          lines.add(String.format(Locale.ROOT, "%-16s %7.0f MB peak RSS", process, bytes / 1e6));
-        });
+    peaks.forEach((process, bytes) -> {
+      memory.put(process, bytes);
+      lines.add(String.format(Locale.ROOT, "%-16s %7.0f MB peak RSS", process, bytes / 1e6));
+    });
     json.put("succeededCalls", calls.succeeded()).put("failedDuringRestart", calls.excused());
     lines.add(
         calls.succeeded() + " calls succeeded; " + calls.excused() + " failed during the restart");

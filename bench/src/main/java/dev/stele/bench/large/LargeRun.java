@@ -114,13 +114,12 @@ final class LargeRun {
   private CompletableFuture<Boolean> put(EtcdCalls etcd, long first, long end, int attempts) {
     return calls
         .count("transaction", () -> etcd.put(first, end, plan.valueBytes()))
-        .thenCompose(
-            isDone ->
-                isDone || attempts == 1
-                    ? CompletableFuture.completedFuture(isDone)
-                    : CompletableFuture.runAsync(
-                            () -> {}, CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS))
-                        .thenCompose(waited -> put(etcd, first, end, attempts - 1)));
+        .thenCompose(isDone ->
+            isDone || attempts == 1
+                ? CompletableFuture.completedFuture(isDone)
+                : CompletableFuture.runAsync(
+                        () -> {}, CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS))
+                    .thenCompose(waited -> put(etcd, first, end, attempts - 1)));
   }
 
   private void restart(ChildProcess server, DevNode node) throws IOException {

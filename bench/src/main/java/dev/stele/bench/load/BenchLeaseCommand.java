@@ -78,10 +78,9 @@ public final class BenchLeaseCommand extends ClusterLoadCommand {
   }
 
   private HoldOptions options() {
-    return Ranges.checked(
-        () ->
-            new HoldOptions(
-                waiters == null ? leases : waiters, ttl, shared.duration(), shared.prefix(PREFIX)));
+    return Ranges.checked(() ->
+        new HoldOptions(
+            waiters == null ? leases : waiters, ttl, shared.duration(), shared.prefix(PREFIX)));
   }
 
   /** The reports of lease runs, as tables and as JSON. */

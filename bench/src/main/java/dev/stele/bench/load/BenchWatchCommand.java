@@ -94,20 +94,19 @@ public final class BenchWatchCommand extends ClusterLoadCommand {
   private WatchOptions options() {
     String prefix = facts.prefix();
     int connections = facts.connections(DEFAULT_CONNECTIONS, WatchOptions.STREAMS_MAX);
-    return Ranges.checked(
-        () ->
-            new WatchOptions(
-                watchers,
-                stalled,
-                connections,
-                ownKeys,
-                rate,
-                facts.keys(DEFAULT_KEYS),
-                facts.warmup(),
-                facts.duration(),
-                facts.valueBytes(),
-                prefix,
-                fromRevision));
+    return Ranges.checked(() ->
+        new WatchOptions(
+            watchers,
+            stalled,
+            connections,
+            ownKeys,
+            rate,
+            facts.keys(DEFAULT_KEYS),
+            facts.warmup(),
+            facts.duration(),
+            facts.valueBytes(),
+            prefix,
+            fromRevision));
   }
 
   private String node(StoreClient client) throws Exception {
@@ -154,12 +153,11 @@ public final class BenchWatchCommand extends ClusterLoadCommand {
       report.catchUpMillis().ifPresent(millis -> document.put("catchUpMillis", millis));
       report
           .past()
-          .ifPresent(
-              past ->
-                  document
-                      .putObject("past")
-                      .put("events", past.events())
-                      .put("seconds", rounded(past.seconds())));
+          .ifPresent(past ->
+              document
+                  .putObject("past")
+                  .put("events", past.events())
+                  .put("seconds", rounded(past.seconds())));
       return document;
     }
 
@@ -186,19 +184,17 @@ public final class BenchWatchCommand extends ClusterLoadCommand {
       line(text, "  latency      %s", spread(report.write()));
       report
           .catchUpMillis()
-          .ifPresent(
-              millis ->
-                  line(text, "  stalled      %,d, caught up in %,d ms", options.stalled(), millis));
+          .ifPresent(millis ->
+              line(text, "  stalled      %,d, caught up in %,d ms", options.stalled(), millis));
       report
           .past()
-          .ifPresent(
-              past ->
-                  line(
-                      text,
-                      "  the past     %,d events in %.1f s, %,.0f/s",
-                      past.events(),
-                      past.seconds(),
-                      past.events() / past.seconds()));
+          .ifPresent(past ->
+              line(
+                  text,
+                  "  the past     %,d events in %.1f s, %,.0f/s",
+                  past.events(),
+                  past.seconds(),
+                  past.events() / past.seconds()));
       line(text, "  verified     %s", verdict(report));
       report.endings().stream().limit(5).forEach(why -> line(text, "               %s", why));
       return text.toString();

@@ -42,17 +42,16 @@ public final class LoadCommandOptions extends FactOptions {
 
   public LoadOptions options(LoadOperation operation, boolean verify) {
     String below = prefix();
-    return Ranges.checked(
-        () ->
-            new LoadOptions(
-                operation,
-                clients,
-                warmup(),
-                duration(),
-                valueBytes(),
-                keys(Math.max(DEFAULT_KEYS, clients)),
-                below,
-                verify,
-                rate));
+    return Ranges.checked(() ->
+        new LoadOptions(
+            operation,
+            clients,
+            warmup(),
+            duration(),
+            valueBytes(),
+            keys(Math.max(DEFAULT_KEYS, clients)),
+            below,
+            verify,
+            rate));
   }
 }

@@ -157,16 +157,15 @@ public final class LoadRun {
       byte[] value = ValueHeader.value(run, written, options.valueBytes());
       return driver
           .put(options.key(index), value)
-          .whenComplete(
-              (revision, failure) -> {
-                if (failure == null) {
-                  ofKey.acknowledge(revision);
-                } else if (driver.classify(failure).mayHaveHappened()) {
-                  ofKey.leaveUnknown(written);
-                } else {
-                  ofKey.refuse(written);
-                }
-              });
+          .whenComplete((revision, failure) -> {
+            if (failure == null) {
+              ofKey.acknowledge(revision);
+            } else if (driver.classify(failure).mayHaveHappened()) {
+              ofKey.leaveUnknown(written);
+            } else {
+              ofKey.refuse(written);
+            }
+          });
     }
   }
 }

@@ -109,14 +109,13 @@ public final class LoadRunner implements AutoCloseable {
             return CompletableFuture.completedFuture(null);
           }
           return call.apply(number)
-              .whenComplete(
-                  (done, failure) -> {
-                    if (failure != null) {
-                      failed.add(number);
-                    } else if (open.decrementAndGet() == 0) {
-                      over.countDown();
-                    }
-                  });
+              .whenComplete((done, failure) -> {
+                if (failure != null) {
+                  failed.add(number);
+                } else if (open.decrementAndGet() == 0) {
+                  over.countDown();
+                }
+              });
         };
     ScheduledFuture<?> limit =
         timer.schedule(over::countDown, timeout.toNanos(), TimeUnit.NANOSECONDS);

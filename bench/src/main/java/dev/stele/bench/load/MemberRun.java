@@ -166,17 +166,16 @@ public final class MemberRun {
     return client
         .members()
         .report(part)
-        .handle(
-            (answers, failure) -> {
-              if (failure != null) {
-                count("failed: " + Failure.cause(failure).getClass().getSimpleName(), part.size());
-                return false;
-              }
-              latencies.record(nanoTime.getAsLong() - sentNanos);
-              reports.add(answers.size());
-              answers.forEach(answer -> count(name(answer), 1));
-              return true;
-            });
+        .handle((answers, failure) -> {
+          if (failure != null) {
+            count("failed: " + Failure.cause(failure).getClass().getSimpleName(), part.size());
+            return false;
+          }
+          latencies.record(nanoTime.getAsLong() - sentNanos);
+          reports.add(answers.size());
+          answers.forEach(answer -> count(name(answer), 1));
+          return true;
+        });
   }
 
   private void count(String outcome, long reportsOfIt) {

@@ -98,15 +98,14 @@ public class SteleDriver implements Driver {
         .facts()
         .raw()
         .history(raw(key), options)
-        .thenCompose(
-            page -> {
-              for (FactChange<byte[]> change : page.changes()) {
-                change.fact().ifPresent(fact -> visitor.accept(found(fact)));
-              }
-              return page.next().isPresent()
-                  ? history(key, options.from(page.next().get()), visitor)
-                  : requireWhole(key, page.changes());
-            });
+        .thenCompose(page -> {
+          for (FactChange<byte[]> change : page.changes()) {
+            change.fact().ifPresent(fact -> visitor.accept(found(fact)));
+          }
+          return page.next().isPresent()
+              ? history(key, options.from(page.next().get()), visitor)
+              : requireWhole(key, page.changes());
+        });
   }
 
   /** Fails when changes were compacted: they would look like lost writes. */

@@ -96,12 +96,11 @@ public final class WatchRun {
     int key = (int) (started.getAndIncrement() % options.keys());
     return driver
         .put(options.key(key), ByteBuffer.allocate(options.valueBytes()).putLong(dueNanos).array())
-        .thenAccept(
-            revision -> {
-              acknowledgedByKey.incrementAndGet(key);
-              acknowledged.incrementAndGet();
-              lastRevision.accumulateAndGet(revision, Math::max);
-            });
+        .thenAccept(revision -> {
+          acknowledgedByKey.incrementAndGet(key);
+          acknowledged.incrementAndGet();
+          lastRevision.accumulateAndGet(revision, Math::max);
+        });
   }
 
   private void measure(Consumer<String> progress) throws InterruptedException {

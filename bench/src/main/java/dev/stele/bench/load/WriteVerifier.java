@@ -67,12 +67,11 @@ final class WriteVerifier {
             HISTORIES_AT_ONCE,
             index ->
                 check(index, run, writes.get(index))
-                    .whenComplete(
-                        (history, failure) ->
-                            lastFailures.compute(
-                                index,
-                                (key, before) ->
-                                    failure == null ? null : Failure.of(failure).reason())));
+                    .whenComplete((history, failure) ->
+                        lastFailures.compute(
+                            index,
+                            (key, before) ->
+                                failure == null ? null : Failure.of(failure).reason())));
     Map<KeyWrites.Verdict, Integer> counts = new EnumMap<>(KeyWrites.Verdict.class);
     List<String> examples = new ArrayList<>();
     int unread = 0;

@@ -81,12 +81,10 @@ public final class BenchLocksCommand extends OutputCommand {
     }
     ObjectNode json = Json.object();
     List<String> lines = new ArrayList<>(List.of("| measure | Stele | Curator |", "|---|---|---|"));
-    ours.forEach(
-        (row, value) -> {
-          json.putObject(row).put("stele", value).put("curator", theirs.get(row));
-          lines.add(
-              String.format(Locale.ROOT, "| %s | %.1f | %.1f |", row, value, theirs.get(row)));
-        });
+    ours.forEach((row, value) -> {
+      json.putObject(row).put("stele", value).put("curator", theirs.get(row));
+      lines.add(String.format(Locale.ROOT, "| %s | %.1f | %.1f |", row, value, theirs.get(row)));
+    });
     show(json, String.join("\n", lines));
     terminal().out().flush();
     Folders.deleteIfEmpty(directory);
@@ -104,13 +102,12 @@ public final class BenchLocksCommand extends OutputCommand {
       note(servers.describe().version() + ": silent waiters");
       try (LockRun run = new LockRun(system, addresses)) {
         run.takeOver()
-            .forEach(
-                (type, seconds) ->
-                    rows.put(
-                        "takeover of a "
-                            + type.name().toLowerCase(Locale.ROOT).replace('_', ' ')
-                            + ", s",
-                        seconds));
+            .forEach((type, seconds) ->
+                rows.put(
+                    "takeover of a "
+                        + type.name().toLowerCase(Locale.ROOT).replace('_', ' ')
+                        + ", s",
+                    seconds));
       }
       // The short queue comes last, so that compilation cannot flatter the long one.
       int round = 0;

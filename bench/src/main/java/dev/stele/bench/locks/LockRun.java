@@ -108,12 +108,11 @@ final class LockRun implements AutoCloseable {
       Recipes client = connect(addresses);
       while (callers.size() < waiters * i / CLIENTS) {
         callers.add(
-            threads.submit(
-                () -> {
-                  while (true) {
-                    granted.add(client.acquire(target));
-                  }
-                }));
+            threads.submit(() -> {
+              while (true) {
+                granted.add(client.acquire(target));
+              }
+            }));
       }
       awaitWaiters(first, target, callers.size());
     }

@@ -102,18 +102,17 @@ public final class BenchShapesCommand extends CliCommand {
       Servers stele = installed(SteleServers.find(terminal().environment(), checkout(), 1));
       Servers etcd = installed(EtcdServers.find(terminal().environment().getOrDefault("PATH", "")));
       Ports ports = out.ports();
-      ShutdownHook.run(
-          () -> {
-            try {
-              run(checks, etcd, stele, ports, directory, findings::add);
-            } catch (InterruptedException stopped) {
-              Thread.currentThread().interrupt();
-              throw new IOException("interrupted; the results are incomplete", stopped);
-            } finally {
-              write(directory, findings, earlier);
-            }
-            return ExitCode.OK;
-          });
+      ShutdownHook.run(() -> {
+        try {
+          run(checks, etcd, stele, ports, directory, findings::add);
+        } catch (InterruptedException stopped) {
+          Thread.currentThread().interrupt();
+          throw new IOException("interrupted; the results are incomplete", stopped);
+        } finally {
+          write(directory, findings, earlier);
+        }
+        return ExitCode.OK;
+      });
     }
     findings.stream()
         .filter(Finding::isMiss)

@@ -155,14 +155,13 @@ final class Calls {
                 usedUp.countDown();
                 return CompletableFuture.completedFuture(null);
               }
-              return call.whenComplete(
-                  (done, failure) -> {
-                    if (failure == null) {
-                      succeeded.increment();
-                    } else {
-                      errors.merge(Setup.reason(failure), 1L, Long::sum);
-                    }
-                  });
+              return call.whenComplete((done, failure) -> {
+                if (failure == null) {
+                  succeeded.increment();
+                } else {
+                  errors.merge(Setup.reason(failure), 1L, Long::sum);
+                }
+              });
             };
     Workload workload =
         Workload.of(IntStream.range(0, callers).mapToObj(caller).toList())
@@ -244,11 +243,10 @@ final class Calls {
     return (count == 1
             ? protocol.get(data.key(first), revision)
             : range(first, count, 0, revision, Content.VALUES).thenApply(Page::entries))
-        .thenAccept(
-            found -> {
-              expect(found, first, count, true);
-              verify(found.get(0).revision() <= revision, "the version at the past revision");
-            });
+        .thenAccept(found -> {
+          expect(found, first, count, true);
+          verify(found.get(0).revision() <= revision, "the version at the past revision");
+        });
   }
 
   private void expect(List<Entry> found, int first, int count, boolean withValues) {
@@ -263,16 +261,15 @@ final class Calls {
   }
 
   private static CompletableFuture<Void> rest(CompletableFuture<Page> reading, int before) {
-    return reading.thenCompose(
-        page -> {
-          int read = before + page.entries().size();
-          Supplier<CompletableFuture<Page>> next = page.next();
-          if (next != null) {
-            return rest(next.get(), read);
-          }
-          verify(read == LISTED, "all objects");
-          return CompletableFuture.completedFuture(null);
-        });
+    return reading.thenCompose(page -> {
+      int read = before + page.entries().size();
+      Supplier<CompletableFuture<Page>> next = page.next();
+      if (next != null) {
+        return rest(next.get(), read);
+      }
+      verify(read == LISTED, "all objects");
+      return CompletableFuture.completedFuture(null);
+    });
   }
 
   /** Removes the leases, and the keys that other operations would find. */

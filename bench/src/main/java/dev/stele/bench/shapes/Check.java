@@ -102,12 +102,9 @@ record Check(Kind kind, Shape shape, Shape reference) {
 
   private static List<Check> growth(Store tenth, Operation... operations) {
     return Stream.of(operations)
-        .map(
-            each ->
-                new Check(
-                    Kind.GROWTH,
-                    Shape.simple(each, 16, tenth.full()),
-                    Shape.simple(each, 16, tenth)))
+        .map(each ->
+            new Check(
+                Kind.GROWTH, Shape.simple(each, 16, tenth.full()), Shape.simple(each, 16, tenth)))
         .toList();
   }
 

@@ -87,14 +87,13 @@ final class EtcdProtocol implements Protocol {
             .setCountOnly(content == Content.COUNT)
             .build();
     return call(KVGrpc.getRangeMethod(), request)
-        .thenApply(
-            response -> {
-              List<Entry> entries = entries(response);
-              long at = revision == 0 ? response.getHeader().getRevision() : revision;
-              Supplier<CompletableFuture<Page>> next =
-                  () -> range(entries.get(entries.size() - 1).key() + "\0", to, limit, at, content);
-              return new Page(entries, response.getCount(), response.getMore() ? next : null);
-            });
+        .thenApply(response -> {
+          List<Entry> entries = entries(response);
+          long at = revision == 0 ? response.getHeader().getRevision() : revision;
+          Supplier<CompletableFuture<Page>> next =
+              () -> range(entries.get(entries.size() - 1).key() + "\0", to, limit, at, content);
+          return new Page(entries, response.getCount(), response.getMore() ? next : null);
+        });
   }
 
   @Override
@@ -181,14 +180,13 @@ final class EtcdProtocol implements Protocol {
             LockGrpc.getLockMethod(),
             LockRequest.newBuilder().setName(bytes(name)).setLease(owner.id()).build(),
             Protocol.deadline(LOCK_WAIT))
-        .thenCompose(
-            locked -> {
-              Protocol.verify(locked.getKey().startsWith(bytes(name + "/")), "a key of the lock");
-              holding.accept(locked.getHeader().getRevision());
-              return call(
-                  LockGrpc.getUnlockMethod(),
-                  UnlockRequest.newBuilder().setKey(locked.getKey()).build());
-            });
+        .thenCompose(locked -> {
+          Protocol.verify(locked.getKey().startsWith(bytes(name + "/")), "a key of the lock");
+          holding.accept(locked.getHeader().getRevision());
+          return call(
+              LockGrpc.getUnlockMethod(),
+              UnlockRequest.newBuilder().setKey(locked.getKey()).build());
+        });
   }
 
   @Override
@@ -204,15 +202,14 @@ final class EtcdProtocol implements Protocol {
         .setKey(bytes(key))
         .setStartRevision(fromRevision);
     return Protocol.ask(watches, id, create.build(), timeout)
-        .whenComplete(
-            (done, failure) -> {
-              eventRevisions.remove(id);
-              watches.send(
-                  id,
-                  WatchRequest.newBuilder()
-                      .setCancelRequest(WatchCancelRequest.newBuilder().setWatchId(id))
-                      .build());
-            });
+        .whenComplete((done, failure) -> {
+          eventRevisions.remove(id);
+          watches.send(
+              id,
+              WatchRequest.newBuilder()
+                  .setCancelRequest(WatchCancelRequest.newBuilder().setWatchId(id))
+                  .build());
+        });
   }
 
   private void watched(WatchResponse response) {

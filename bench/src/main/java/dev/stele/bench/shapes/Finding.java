@@ -30,9 +30,8 @@ record Finding(
     Map<String, Long> errors = new TreeMap<>(sample.errors());
     reference
         .errors()
-        .forEach(
-            (reason, count) ->
-                errors.put((check.isAgainstEtcd() ? "etcd: " : "reference: ") + reason, count));
+        .forEach((reason, count) ->
+            errors.put((check.isAgainstEtcd() ? "etcd: " : "reference: ") + reason, count));
     return new Finding(
         check.kind(),
         check.shape().name(),

@@ -110,20 +110,19 @@ final class NativeProtocol implements Protocol {
 
   private CompletableFuture<Page> page(ListRequest request) {
     return call(FactsGrpc.getListMethod(), request)
-        .thenApply(
-            response -> {
-              Supplier<CompletableFuture<Page>> next =
-                  () ->
-                      page(
-                          request.toBuilder()
-                              .clearRead()
-                              .setPageToken(response.getNextPageToken())
-                              .build());
-              return new Page(
-                  response.getFactsList().stream().map(NativeProtocol::entry).toList(),
-                  0,
-                  response.getMore() ? next : null);
-            });
+        .thenApply(response -> {
+          Supplier<CompletableFuture<Page>> next =
+              () ->
+                  page(
+                      request.toBuilder()
+                          .clearRead()
+                          .setPageToken(response.getNextPageToken())
+                          .build());
+          return new Page(
+              response.getFactsList().stream().map(NativeProtocol::entry).toList(),
+              0,
+              response.getMore() ? next : null);
+        });
   }
 
   @Override
@@ -211,11 +210,10 @@ final class NativeProtocol implements Protocol {
                 .setHolder(owner.name())
                 .setWaitMillis(LOCK_WAIT.toMillis()),
             timeout)
-        .thenCompose(
-            held -> {
-              holding.accept(held.id());
-              return revoke(held);
-            });
+        .thenCompose(held -> {
+          holding.accept(held.id());
+          return revoke(held);
+        });
   }
 
   @Override
@@ -231,15 +229,12 @@ final class NativeProtocol implements Protocol {
       create.setFromRevision(fromRevision);
     }
     return Protocol.ask(watches, id, WatchRequest.newBuilder().setCreate(create).build(), timeout)
-        .whenComplete(
-            (done, failure) -> {
-              eventRevisions.remove(id);
-              watches.send(
-                  id,
-                  WatchRequest.newBuilder()
-                      .setCancel(CancelWatch.newBuilder().setWatchId(id))
-                      .build());
-            });
+        .whenComplete((done, failure) -> {
+          eventRevisions.remove(id);
+          watches.send(
+              id,
+              WatchRequest.newBuilder().setCancel(CancelWatch.newBuilder().setWatchId(id)).build());
+        });
   }
 
   private void watched(WatchResponse response) {

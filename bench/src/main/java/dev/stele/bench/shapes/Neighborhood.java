@@ -90,21 +90,19 @@ final class Neighborhood implements AutoCloseable {
   private void startSlowReaders(Endpoints node, Setup setup, int count)
       throws IOException, InterruptedException {
     TcpProxy link =
-        new TcpProxy(
-            () -> {
-              Route route = Route.to(node.addresses().get(0));
-              route.responses().shape(1_000_000, Duration.ZERO);
-              return route;
-            });
+        new TcpProxy(() -> {
+          Route route = Route.to(node.addresses().get(0));
+          route.responses().shape(1_000_000, Duration.ZERO);
+          return route;
+        });
     closers.add(link::close);
     List<ManagedChannel> channels =
-        Stream.generate(
-                () ->
-                    NettyChannelBuilder.forTarget(link.address())
-                        .usePlaintext()
-                        .directExecutor()
-                        .flowControlWindow(65_535)
-                        .build())
+        Stream.generate(() ->
+                NettyChannelBuilder.forTarget(link.address())
+                    .usePlaintext()
+                    .directExecutor()
+                    .flowControlWindow(65_535)
+                    .build())
             .limit(count)
             .toList();
     closers.add(() -> channels.forEach(ManagedChannel::shutdownNow));
@@ -113,13 +111,12 @@ final class Neighborhood implements AutoCloseable {
     Supplier<CompletableFuture<?>> write =
         () -> noted(writer.put(List.of(DOCUMENT), key -> LARGE, Protocol.Lease.NONE));
     write.get().join();
-    repeat(
-        () -> {
-          LockSupport.parkNanos(LARGE_EVERY.toNanos());
-          if (!closed) {
-            write.get().join();
-          }
-        });
+    repeat(() -> {
+      LockSupport.parkNanos(LARGE_EVERY.toNanos());
+      if (!closed) {
+        write.get().join();
+      }
+    });
   }
 
   private Channels connect(Endpoints node, int connections) {
@@ -164,11 +161,10 @@ final class Neighborhood implements AutoCloseable {
   }
 
   private CompletableFuture<?> noted(CompletableFuture<?> call) {
-    return call.exceptionally(
-        failure -> {
-          note(failure);
-          return null;
-        });
+    return call.exceptionally(failure -> {
+      note(failure);
+      return null;
+    });
   }
 
   void note(Throwable failure) {

@@ -43,10 +43,8 @@ record ServerCpu(Map<Path, Long> threadNanos, long atNanos) {
 
   long nanosSince(ServerCpu earlier) {
     return threadNanos.entrySet().stream()
-        .mapToLong(
-            thread ->
-                Math.max(
-                    0, thread.getValue() - earlier.threadNanos.getOrDefault(thread.getKey(), 0L)))
+        .mapToLong(thread ->
+            Math.max(0, thread.getValue() - earlier.threadNanos.getOrDefault(thread.getKey(), 0L)))
         .sum();
   }
 

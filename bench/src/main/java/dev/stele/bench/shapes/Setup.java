@@ -24,12 +24,11 @@ record Setup(LoadRunner runner, Duration timeout) {
     IntFunction<CompletableFuture<?>> noting =
         number ->
             call.apply(number)
-                .whenComplete(
-                    (done, failure) -> {
-                      if (failure != null) {
-                        reasons.add(reason(failure));
-                      }
-                    });
+                .whenComplete((done, failure) -> {
+                  if (failure != null) {
+                    reasons.add(reason(failure));
+                  }
+                });
     int done = runner.forEach(0, count, atOnce, noting, timeout);
     if (done < count) {
       throw new IOException("setup incomplete after " + timeout.toSeconds() + " s: " + reasons);

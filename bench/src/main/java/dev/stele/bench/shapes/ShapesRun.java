@@ -147,22 +147,20 @@ final class ShapesRun {
     List<Subject> subjects =
         checks.stream()
             .map(Check::shape)
-            .map(
-                shape ->
-                    new Shape(
-                        shape.operation(),
-                        16,
-                        Connections.ONE_CONNECTION,
-                        Store.SMALL,
-                        Neighbors.ALONE,
-                        shape.node(),
-                        shape.node() == Node.LEADER ? Transport.PLAINTEXT : Transport.TLS))
+            .map(shape ->
+                new Shape(
+                    shape.operation(),
+                    16,
+                    Connections.ONE_CONNECTION,
+                    Store.SMALL,
+                    Neighbors.ALONE,
+                    shape.node(),
+                    shape.node() == Node.LEADER ? Transport.PLAINTEXT : Transport.TLS))
             .distinct()
-            .flatMap(
-                shape ->
-                    PROTOCOLS.stream()
-                        .filter(shape.operation()::existsFor)
-                        .map(client -> new Subject(shape, client)))
+            .flatMap(shape ->
+                PROTOCOLS.stream()
+                    .filter(shape.operation()::existsFor)
+                    .map(client -> new Subject(shape, client)))
             .toList();
     say("warming up Stele");
     Dataset data = testbed.fill(Store.SMALL);
@@ -196,18 +194,17 @@ final class ShapesRun {
   private List<Finding> findings(Subject subject) {
     return checks.stream()
         .filter(check -> check.shape().equals(subject.shape))
-        .map(
-            check -> {
-              Sample reference =
-                  check.isAgainstEtcd()
-                      ? control.get(check.shape())
-                      : samples.get(new Subject(check.reference(), subject.client));
-              return Finding.of(
-                  check,
-                  subject.client,
-                  Objects.requireNonNull(samples.get(subject)),
-                  Objects.requireNonNull(reference));
-            })
+        .map(check -> {
+          Sample reference =
+              check.isAgainstEtcd()
+                  ? control.get(check.shape())
+                  : samples.get(new Subject(check.reference(), subject.client));
+          return Finding.of(
+              check,
+              subject.client,
+              Objects.requireNonNull(samples.get(subject)),
+              Objects.requireNonNull(reference));
+        })
         .toList();
   }
 }

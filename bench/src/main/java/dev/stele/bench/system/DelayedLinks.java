@@ -36,13 +36,12 @@ final class DelayedLinks implements AutoCloseable {
 
   private TcpProxy open(String listener) {
     try {
-      return new TcpProxy(
-          () -> {
-            TcpProxy.Route route = TcpProxy.Route.to(listener);
-            route.requests().shape(Long.MAX_VALUE, roundTrip.dividedBy(2));
-            route.responses().shape(Long.MAX_VALUE, roundTrip.dividedBy(2));
-            return route;
-          });
+      return new TcpProxy(() -> {
+        TcpProxy.Route route = TcpProxy.Route.to(listener);
+        route.requests().shape(Long.MAX_VALUE, roundTrip.dividedBy(2));
+        route.responses().shape(Long.MAX_VALUE, roundTrip.dividedBy(2));
+        return route;
+      });
     } catch (IOException e) {
       throw new UncheckedIOException("cannot open a proxy for " + listener, e);
     }

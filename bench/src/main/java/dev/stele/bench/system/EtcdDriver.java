@@ -114,13 +114,11 @@ final class EtcdDriver implements Driver {
   @Override
   public CompletableFuture<Found> get(String key, boolean linearizable) {
     return range(RangeRequest.newBuilder().setKey(bytes(key)).setSerializable(!linearizable))
-        .thenApply(
-            range -> {
-              Driver.requireFound(range.getKvsCount() > 0);
-              KeyValue pair = range.getKvs(0);
-              return new Found(
-                  pair.getModRevision(), ByteBuffer.wrap(pair.getValue().toByteArray()));
-            });
+        .thenApply(range -> {
+          Driver.requireFound(range.getKvsCount() > 0);
+          KeyValue pair = range.getKvs(0);
+          return new Found(pair.getModRevision(), ByteBuffer.wrap(pair.getValue().toByteArray()));
+        });
   }
 
   @Override
@@ -238,21 +236,18 @@ final class EtcdDriver implements Driver {
   public CompletableFuture<Optional<String>> claim(String pool, String lease, int among) {
     String prefix = "idle/" + pool + "/";
     return range(ofPrefix(prefix, among))
-        .thenCompose(
-            idle -> {
-              if (idle.getKvsCount() == 0) {
-                return CompletableFuture.completedFuture(Optional.empty());
-              }
-              KeyValue picked =
-                  idle.getKvs(ThreadLocalRandom.current().nextInt(idle.getKvsCount()));
-              String item = picked.getKey().toStringUtf8().substring(prefix.length());
-              return take(picked, "owned/" + pool + "/" + item, Long.parseLong(lease))
-                  .thenCompose(
-                      took ->
-                          took
-                              ? CompletableFuture.completedFuture(Optional.of(item))
-                              : claim(pool, lease, among));
-            });
+        .thenCompose(idle -> {
+          if (idle.getKvsCount() == 0) {
+            return CompletableFuture.completedFuture(Optional.empty());
+          }
+          KeyValue picked = idle.getKvs(ThreadLocalRandom.current().nextInt(idle.getKvsCount()));
+          String item = picked.getKey().toStringUtf8().substring(prefix.length());
+          return take(picked, "owned/" + pool + "/" + item, Long.parseLong(lease))
+              .thenCompose(took ->
+                  took
+                      ? CompletableFuture.completedFuture(Optional.of(item))
+                      : claim(pool, lease, among));
+        });
   }
 
   private CompletableFuture<Boolean> take(KeyValue idle, String ownedKey, long lease) {
@@ -274,12 +269,11 @@ final class EtcdDriver implements Driver {
   @Override
   public CompletableFuture<?> create(String key, byte[] value) {
     return txn(ifModRevision(bytes(key), 0).addSuccess(operation(putOf(key, value))))
-        .thenAccept(
-            created -> {
-              if (!created) {
-                throw new IllegalStateException(key + " already exists");
-              }
-            });
+        .thenAccept(created -> {
+          if (!created) {
+            throw new IllegalStateException(key + " already exists");
+          }
+        });
   }
 
   @Override
@@ -301,19 +295,18 @@ final class EtcdDriver implements Driver {
   /** Reads this page and the following ones. Sets the request's revision to that of the first. */
   private CompletableFuture<Integer> pages(RangeRequest.Builder request, int before) {
     return range(request)
-        .thenCompose(
-            page -> {
-              int size = page.getKvsCount();
-              if (before == 0) {
-                request.setRevision(page.getHeader().getRevision());
-              }
-              // Kubernetes relies on the count field, not on the more field.
-              return page.getCount() <= size
-                  ? CompletableFuture.completedFuture(before + size)
-                  : pages(
-                      request.setKey(page.getKvs(size - 1).getKey().concat(bytes("\0"))),
-                      before + size);
-            });
+        .thenCompose(page -> {
+          int size = page.getKvsCount();
+          if (before == 0) {
+            request.setRevision(page.getHeader().getRevision());
+          }
+          // Kubernetes relies on the count field, not on the more field.
+          return page.getCount() <= size
+              ? CompletableFuture.completedFuture(before + size)
+              : pages(
+                  request.setKey(page.getKvs(size - 1).getKey().concat(bytes("\0"))),
+                  before + size);
+        });
   }
 
   @Override

@@ -108,13 +108,12 @@ public record EtcdServers(Path program) implements Servers {
   /** Mutual TLS, both for clients and between the nodes. */
   static List<String> tlsFlags(Path certificate) {
     return Stream.of("--", "--peer-")
-        .flatMap(
-            side ->
-                Stream.of(
-                    side + "cert-file=" + certificate,
-                    side + "key-file=" + Endpoints.key(certificate),
-                    side + "trusted-ca-file=" + Endpoints.authority(certificate),
-                    side + "client-cert-auth"))
+        .flatMap(side ->
+            Stream.of(
+                side + "cert-file=" + certificate,
+                side + "key-file=" + Endpoints.key(certificate),
+                side + "trusted-ca-file=" + Endpoints.authority(certificate),
+                side + "client-cert-auth"))
         .toList();
   }
 }

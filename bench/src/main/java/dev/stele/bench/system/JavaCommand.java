@@ -21,10 +21,9 @@ public final class JavaCommand {
   public static List<String> of(Client client, Class<?> main, String... arguments) {
     String classPath =
         Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
-            .filter(
-                entry ->
-                    client != Client.CURATOR
-                        || CURATOR_LIBRARIES.matcher(new File(entry).getName()).matches())
+            .filter(entry ->
+                client != Client.CURATOR
+                    || CURATOR_LIBRARIES.matcher(new File(entry).getName()).matches())
             .collect(Collectors.joining(File.pathSeparator));
     Stream<String> jvm =
         Stream.of(

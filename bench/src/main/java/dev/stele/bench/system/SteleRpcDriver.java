@@ -79,12 +79,10 @@ final class SteleRpcDriver implements SteleLeases.LeaseDriver {
             .build();
     return channels
         .call(FactsGrpc.getGetMethod(), request)
-        .thenApply(
-            got -> {
-              Driver.requireFound(got.hasFact());
-              return new Found(
-                  got.getFact().getModRevision(), ByteBuffer.wrap(value(got.getFact())));
-            });
+        .thenApply(got -> {
+          Driver.requireFound(got.hasFact());
+          return new Found(got.getFact().getModRevision(), ByteBuffer.wrap(value(got.getFact())));
+        });
   }
 
   @Override

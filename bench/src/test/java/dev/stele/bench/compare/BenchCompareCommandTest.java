@@ -92,15 +92,13 @@ final class BenchCompareCommandTest {
             List.of("--page", "none.md"),
             "port must be between 1024 and 30000, but is 80",
             List.of("--port", "80"));
-    wrong.forEach(
-        (message, args) -> {
-          Result result =
-              cli.run(
-                  Stream.concat(Stream.of("bench", "compare"), args.stream())
-                      .toArray(String[]::new));
-          assertThat(result.code()).as(message).isEqualTo(2);
-          assertThat(result.err()).contains(message);
-        });
+    wrong.forEach((message, args) -> {
+      Result result =
+          cli.run(
+              Stream.concat(Stream.of("bench", "compare"), args.stream()).toArray(String[]::new));
+      assertThat(result.code()).as(message).isEqualTo(2);
+      assertThat(result.err()).contains(message);
+    });
     assertThat(folder).isEmptyDirectory();
   }
 }

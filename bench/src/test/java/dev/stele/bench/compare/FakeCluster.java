@@ -140,17 +140,16 @@ final class FakeCluster implements Cluster, Driver {
   @Override
   public CompletableFuture<Long> put(String key, byte[] value) {
     puts.incrementAndGet();
-    return later(
-        () -> {
-          if (refusing) {
-            throw new IllegalStateException("refused");
-          }
-          values.put(key, value);
-          if (key.startsWith("watched/")) {
-            watchers.forEach(watcher -> watcher.accept(value));
-          }
-          return 0L;
-        });
+    return later(() -> {
+      if (refusing) {
+        throw new IllegalStateException("refused");
+      }
+      values.put(key, value);
+      if (key.startsWith("watched/")) {
+        watchers.forEach(watcher -> watcher.accept(value));
+      }
+      return 0L;
+    });
   }
 
   @Override
@@ -166,11 +165,10 @@ final class FakeCluster implements Cluster, Driver {
   @Override
   public CompletableFuture<Void> transact(String guard, String first, String second, byte[] value) {
     return get(guard, true)
-        .thenAccept(
-            found -> {
-              values.put(first, value);
-              values.put(second, value);
-            });
+        .thenAccept(found -> {
+          values.put(first, value);
+          values.put(second, value);
+        });
   }
 
   @Override
@@ -199,15 +197,14 @@ final class FakeCluster implements Cluster, Driver {
 
   @Override
   public CompletableFuture<Void> fillPool(String pool, int items) {
-    return later(
-        () -> {
-          idle.clear();
-          for (int i = 0; i < Math.min(items, poolItems); i++) {
-            idle.add("item" + i);
-          }
-          fills.incrementAndGet();
-          return null;
-        });
+    return later(() -> {
+      idle.clear();
+      for (int i = 0; i < Math.min(items, poolItems); i++) {
+        idle.add("item" + i);
+      }
+      fills.incrementAndGet();
+      return null;
+    });
   }
 
   @Override

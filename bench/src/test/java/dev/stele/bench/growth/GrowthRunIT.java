@@ -34,14 +34,12 @@ final class GrowthRunIT {
 
     assertThat(findings).extracting(Finding::what).containsExactlyInAnyOrder(Measure.values());
     assertThat(findings)
-        .allSatisfy(
-            finding -> {
-              assertThat(finding.problem()).isEmpty();
-              assertThat(finding.facts()).isEqualTo(12_000);
-              assertThat(finding.measured().orElseThrow().value()).isPositive();
-              assertThat(finding.measured().orElseThrow().note())
-                  .doesNotContain("EVENTS ARE MISSING");
-            });
+        .allSatisfy(finding -> {
+          assertThat(finding.problem()).isEmpty();
+          assertThat(finding.facts()).isEqualTo(12_000);
+          assertThat(finding.measured().orElseThrow().value()).isPositive();
+          assertThat(finding.measured().orElseThrow().note()).doesNotContain("EVENTS ARE MISSING");
+        });
     assertThat(folder).isEmptyDirectory();
   }
 }

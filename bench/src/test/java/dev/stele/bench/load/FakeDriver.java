@@ -62,33 +62,32 @@ final class FakeDriver implements Driver {
   public CompletableFuture<Long> put(String key, byte[] value) {
     mostInFlight.accumulateAndGet(inFlight.incrementAndGet(), Math::max);
     CompletableFuture<Long> result = new CompletableFuture<>();
-    executor.execute(
-        () -> {
-          Fault.Kind kind = fault.at(writes.incrementAndGet());
-          long written = revision.incrementAndGet();
-          boolean done =
-              kind == Fault.Kind.OK
-                  || kind == Fault.Kind.TWICE
-                  || kind == Fault.Kind.DONE_UNKNOWN
-                  || kind == Fault.Kind.DONE_REFUSED;
-          if (done) {
-            Found change = new Found(written, ByteBuffer.wrap(value));
-            facts.put(key, change);
-            List<Found> changed = changes.computeIfAbsent(key, k -> new CopyOnWriteArrayList<>());
-            changed.add(change);
-            if (kind == Fault.Kind.TWICE) {
-              changed.add(change);
-            }
-          }
-          inFlight.decrementAndGet();
-          boolean acknowledged =
-              kind == Fault.Kind.OK || kind == Fault.Kind.DROPPED || kind == Fault.Kind.TWICE;
-          if (acknowledged) {
-            result.complete(written);
-          } else {
-            result.completeExceptionally(new IllegalStateException(kind.name()));
-          }
-        });
+    executor.execute(() -> {
+      Fault.Kind kind = fault.at(writes.incrementAndGet());
+      long written = revision.incrementAndGet();
+      boolean done =
+          kind == Fault.Kind.OK
+              || kind == Fault.Kind.TWICE
+              || kind == Fault.Kind.DONE_UNKNOWN
+              || kind == Fault.Kind.DONE_REFUSED;
+      if (done) {
+        Found change = new Found(written, ByteBuffer.wrap(value));
+        facts.put(key, change);
+        List<Found> changed = changes.computeIfAbsent(key, k -> new CopyOnWriteArrayList<>());
+        changed.add(change);
+        if (kind == Fault.Kind.TWICE) {
+          changed.add(change);
+        }
+      }
+      inFlight.decrementAndGet();
+      boolean acknowledged =
+          kind == Fault.Kind.OK || kind == Fault.Kind.DROPPED || kind == Fault.Kind.TWICE;
+      if (acknowledged) {
+        result.complete(written);
+      } else {
+        result.completeExceptionally(new IllegalStateException(kind.name()));
+      }
+    });
     return result;
   }
 

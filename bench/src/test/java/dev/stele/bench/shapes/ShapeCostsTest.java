@@ -91,11 +91,10 @@ final class ShapeCostsTest {
             .pollDelay(Duration.ZERO)
             .pollInSameThread()
             .atMost(TIMEOUT)
-            .untilAsserted(
-                () ->
-                    assertThat(rowsPerCall(operation, client, data))
-                        .as("rows of %s in %s through %s", operation, store, client)
-                        .isLessThanOrEqualTo(allowed));
+            .untilAsserted(() ->
+                assertThat(rowsPerCall(operation, client, data))
+                    .as("rows of %s in %s through %s", operation, store, client)
+                    .isLessThanOrEqualTo(allowed));
       }
     }
   }

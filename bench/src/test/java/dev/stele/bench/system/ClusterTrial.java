@@ -135,11 +135,10 @@ public final class ClusterTrial {
     await()
         .atMost(Duration.ofSeconds(30))
         .ignoreExceptions()
-        .until(
-            () -> {
-              driver.put("trial/a", bytes("after")).get(CALL_SECONDS, TimeUnit.SECONDS);
-              return true;
-            });
+        .until(() -> {
+          driver.put("trial/a", bytes("after")).get(CALL_SECONDS, TimeUnit.SECONDS);
+          return true;
+        });
     cluster.restart(leader);
     assertThat(value(driver.get("trial/a", true))).isEqualTo(bytes("after"));
     assertThat(cluster.pids()).allMatch(ClusterTrial::isAlive);

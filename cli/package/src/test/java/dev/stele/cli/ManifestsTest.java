@@ -109,11 +109,10 @@ final class ManifestsTest {
   void podsSpreadOverZonesAndRepairThemselves() {
     assertThat(nodes().getSpec().getTemplate().getSpec().getTopologySpreadConstraints())
         .singleElement()
-        .satisfies(
-            spread -> {
-              assertThat(spread.getTopologyKey()).isEqualTo("topology.kubernetes.io/zone");
-              assertThat(spread.getLabelSelector()).isEqualTo(nodes().getSpec().getSelector());
-            });
+        .satisfies(spread -> {
+          assertThat(spread.getTopologyKey()).isEqualTo("topology.kubernetes.io/zone");
+          assertThat(spread.getLabelSelector()).isEqualTo(nodes().getSpec().getSelector());
+        });
     assertThat(settings("stele-0")).anyMatch(line -> line.matches(".*rejoin\\W+damaged.*"));
     assertThat(settings("stele-0")).anyMatch(line -> line.matches(".*founding\\W+all.*"));
   }
@@ -138,10 +137,9 @@ final class ManifestsTest {
         .allMatch(probe -> "HTTPS".equals(probe.getHttpGet().getScheme()) == https);
     assertThat(container().getEnv())
         .filteredOn(each -> String.valueOf(each.getValue()).startsWith("/"))
-        .allSatisfy(
-            path ->
-                assertThat(container().getVolumeMounts())
-                    .anyMatch(mount -> path.getValue().startsWith(mount.getMountPath() + "/")));
+        .allSatisfy(path ->
+            assertThat(container().getVolumeMounts())
+                .anyMatch(mount -> path.getValue().startsWith(mount.getMountPath() + "/")));
   }
 
   @Test
@@ -172,10 +170,9 @@ final class ManifestsTest {
     List<?> command = strict.readValue(instructions.get("CMD"), List.class);
     assertThat(command).isEqualTo(container().getArgs());
     assertThat(container().getPorts())
-        .allSatisfy(
-            port ->
-                assertThat(instructions.get("EXPOSE"))
-                    .containsPattern("\\b" + port.getContainerPort() + "\\b"));
+        .allSatisfy(port ->
+            assertThat(instructions.get("EXPOSE"))
+                .containsPattern("\\b" + port.getContainerPort() + "\\b"));
   }
 
   /** What a node would run with, which is refused unless it is right. */

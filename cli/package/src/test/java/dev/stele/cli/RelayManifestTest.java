@@ -39,13 +39,12 @@ final class RelayManifestTest {
         new HashMap<>(Map.of("STELE_NODE_ID", "stele-relay-5d4f8-x7k2p"));
     container.getEnv().stream()
         .filter(each -> each.getValue() != null)
-        .forEach(
-            each ->
-                variables.put(
-                    each.getName(),
-                    each.getValue()
-                        .replace("$(POD_NAMESPACE)", "prod")
-                        .replace("$(POD_IP)", "10.0.0.7")));
+        .forEach(each ->
+            variables.put(
+                each.getName(),
+                each.getValue()
+                    .replace("$(POD_NAMESPACE)", "prod")
+                    .replace("$(POD_IP)", "10.0.0.7")));
 
     StoreConfig config =
         ConfigLoader.load(

@@ -125,15 +125,14 @@ final class AccessEffect {
         if (!source.role().equals(lost.role())) {
           overlaps
               .computeIfAbsent(List.of(rules, source.role()), pair -> overlap(rules, source.role()))
-              .ifPresent(
-                  rule ->
-                      warnings.add(
-                          caller
-                              + " can still "
-                              + EtcdRules.decode(rule)
-                              + " with the role "
-                              + source.role()
-                              + through(source, caller)));
+              .ifPresent(rule ->
+                  warnings.add(
+                      caller
+                          + " can still "
+                          + EtcdRules.decode(rule)
+                          + " with the role "
+                          + source.role()
+                          + through(source, caller)));
         } else if (!isNarrowed) {
           warnings.add(caller + " still has the role " + source.role() + through(source, caller));
         }
@@ -148,11 +147,8 @@ final class AccessEffect {
     return rules.stream()
         .filter(rule -> Rules.allows(kept, rule))
         .findFirst()
-        .or(
-            () ->
-                after.rules(role).stream()
-                    .filter(rule -> overlaps(rules, rights, rule))
-                    .findFirst());
+        .or(() ->
+            after.rules(role).stream().filter(rule -> overlaps(rules, rights, rule)).findFirst());
   }
 
   private boolean overlaps(List<String> rules, Rights rights, String other) {
@@ -231,13 +227,12 @@ final class AccessEffect {
         remaining.stream()
             .filter(other -> !old.owner().isEmpty() && other.owner().equals(old.owner()))
             .findFirst()
-            .ifPresent(
-                other ->
-                    warnings.add(
-                        old.owner()
-                            + " has another denial; to lift it, run: stele auth allow '"
-                            + other.subject()
-                            + "'"));
+            .ifPresent(other ->
+                warnings.add(
+                    old.owner()
+                        + " has another denial; to lift it, run: stele auth allow '"
+                        + other.subject()
+                        + "'"));
       } else if (!facts.lines(old.fact()).equals(List.of(old.subject()))) {
         warnings.add("this replaces the denial of " + old.subject());
       }
@@ -283,13 +278,12 @@ final class AccessEffect {
   private void checkAliases(String name) {
     aliases(name)
         .filter(after::hasAccess)
-        .forEach(
-            other ->
-                warnings.add(
-                    other
-                        + " still has access; if it is the same user, run: stele auth deny '"
-                        + other
-                        + "'"));
+        .forEach(other ->
+            warnings.add(
+                other
+                    + " still has access; if it is the same user, run: stele auth deny '"
+                    + other
+                    + "'"));
   }
 
   /** A caller whose credential has ended can leave it out. */
@@ -316,13 +310,11 @@ final class AccessEffect {
           before
               .facts
               .below(AuthFacts.ROLE)
-              .forEach(
-                  (role, rules) -> {
-                    if (rules.stream()
-                        .anyMatch(rule -> rule.endsWith(" " + Tenant.TARGET + name))) {
-                      compareRole(role);
-                    }
-                  });
+              .forEach((role, rules) -> {
+                if (rules.stream().anyMatch(rule -> rule.endsWith(" " + Tenant.TARGET + name))) {
+                  compareRole(role);
+                }
+              });
       case AuthFacts.TOKEN -> compareToken(CallerNames.TOKEN + name);
       case Permissions.ISSUER -> compareIssuer(fact, name);
       default -> {
@@ -354,17 +346,15 @@ final class AccessEffect {
     if (!ended.isEmpty() && ended.size() == old.size()) {
       checkAnonymous();
     } else {
-      ended.forEach(
-          each ->
-              each.untilMillis()
-                  .ifPresent(
-                      until ->
-                          warnings.add(
-                              "an earlier token of "
-                                  + name
-                                  + " ends now instead of at "
-                                  + Instant.ofEpochMilli(until)
-                                  + "; only one previous token can stay valid")));
+      ended.forEach(each ->
+          each.untilMillis()
+              .ifPresent(until ->
+                  warnings.add(
+                      "an earlier token of "
+                          + name
+                          + " ends now instead of at "
+                          + Instant.ofEpochMilli(until)
+                          + "; only one previous token can stay valid")));
     }
     if (after.permissions.hasToken(name.substring(CallerNames.TOKEN.length()))) {
       after.obstacle(name).ifPresent(why -> warnings.add("the token gives no access: " + why));
@@ -380,14 +370,13 @@ final class AccessEffect {
     }
     before.facts.lines(fact).stream()
         .filter(line -> !facts.lines(fact).contains(line))
-        .forEach(
-            line ->
-                warnings.add(
-                    "JWTs that need the replaced '"
-                        + line.substring(0, line.indexOf(' '))
-                        + "' line of the issuer "
-                        + name
-                        + " lose access now, before they expire"));
+        .forEach(line ->
+            warnings.add(
+                "JWTs that need the replaced '"
+                    + line.substring(0, line.indexOf(' '))
+                    + "' line of the issuer "
+                    + name
+                    + " lose access now, before they expire"));
   }
 
   private void compareMode() {

@@ -159,11 +159,10 @@ final class AccessView {
   Stream<Assignment> usableBy(String name) {
     Stream<String> others =
         shared.stream()
-            .filter(
-                to ->
-                    Grants.matches(to, name)
-                        || ((to.equals(CallerNames.ANONYMOUS) || mayBeIn(to, name))
-                            && obstacle(to).isEmpty()));
+            .filter(to ->
+                Grants.matches(to, name)
+                    || ((to.equals(CallerNames.ANONYMOUS) || mayBeIn(to, name))
+                        && obstacle(to).isEmpty()));
     return Stream.concat(Stream.of(name), others).distinct().flatMap(this::assignments);
   }
 

@@ -32,9 +32,8 @@ public final class AllowCommand extends DenialSubcommand {
         denials.all().stream()
             .filter(denial -> denial.owner().equals(subject.name()))
             .findFirst()
-            .map(
-                denial ->
-                    "to lift its other denial, run: stele auth allow '" + denial.subject() + "'");
+            .map(denial ->
+                "to lift its other denial, run: stele auth allow '" + denial.subject() + "'");
     if (lifted.isEmpty()) {
       throw new CliException(
           Reason.NOT_FOUND,

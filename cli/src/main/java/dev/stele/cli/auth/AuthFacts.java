@@ -157,12 +157,11 @@ final class AuthFacts {
   /** The facts whose names begin with {@code path}, by the rest of their names. */
   SortedMap<String, List<String>> below(String path) {
     SortedMap<String, List<String>> found = new TreeMap<>();
-    lines.forEach(
-        (name, body) -> {
-          if (name.startsWith(path)) {
-            found.put(name.substring(path.length()), body);
-          }
-        });
+    lines.forEach((name, body) -> {
+      if (name.startsWith(path)) {
+        found.put(name.substring(path.length()), body);
+      }
+    });
     return found;
   }
 
@@ -192,20 +191,18 @@ final class AuthFacts {
   /** The conditions for the changes: no other client has changed the same facts in the meantime. */
   Compare[] compares() {
     return changed.keySet().stream()
-        .map(
-            name ->
-                Compare.modRevision(key(name), Relation.EQUAL, revisions.getOrDefault(name, 0L)))
+        .map(name ->
+            Compare.modRevision(key(name), Relation.EQUAL, revisions.getOrDefault(name, 0L)))
         .toArray(Compare[]::new);
   }
 
   /** The changes. */
   Operation[] operations() {
     return changed.entrySet().stream()
-        .map(
-            change ->
-                !has(change.getKey())
-                    ? Operation.delete(key(change.getKey()))
-                    : Operation.put(key(change.getKey()), change.getValue()))
+        .map(change ->
+            !has(change.getKey())
+                ? Operation.delete(key(change.getKey()))
+                : Operation.put(key(change.getKey()), change.getValue()))
         .toArray(Operation[]::new);
   }
 

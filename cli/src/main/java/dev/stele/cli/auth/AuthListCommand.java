@@ -39,22 +39,20 @@ public final class AuthListCommand extends AuthSubcommand {
     if (isJson()) {
       ObjectNode document = json(facts, callers, denied);
       ArrayNode list = document.putArray("limits");
-      limits.forEach(
-          (name, most) -> {
-            ObjectNode limited = list.addObject().put("name", name);
-            most.forEach(limited::put);
-          });
+      limits.forEach((name, most) -> {
+        ObjectNode limited = list.addObject().put("name", name);
+        most.forEach(limited::put);
+      });
       print(document);
       return ExitCode.OK;
     }
     print("mode " + ModeCommand.Mode.of(facts));
     Table table = new Table("CALLER", "ROLES", "UNTIL");
-    callers.forEach(
-        (name, roles) ->
-            table.row(
-                name,
-                roles.isEmpty() ? "-" : String.join(",", roles),
-                end(facts, name).map(Instant::toString).orElse("-")));
+    callers.forEach((name, roles) ->
+        table.row(
+            name,
+            roles.isEmpty() ? "-" : String.join(",", roles),
+            end(facts, name).map(Instant::toString).orElse("-")));
     terminal().out().print("\n" + table.text() + "\n" + RoleCommands.table(facts).text());
     if (!limits.isEmpty()) {
       Table limited = new Table("CALLER", "AT MOST");
@@ -63,10 +61,8 @@ public final class AuthListCommand extends AuthSubcommand {
     }
     if (!denied.isEmpty()) {
       Table shut = new Table("DENIED", "OF", "BY");
-      denied.forEach(
-          denial ->
-              shut.row(
-                  denial.subject(), Table.orDash(denial.owner()), Table.orDash(denial.author())));
+      denied.forEach(denial ->
+          shut.row(denial.subject(), Table.orDash(denial.owner()), Table.orDash(denial.author())));
       terminal().out().print("\n" + shut.text());
     }
     return ExitCode.OK;
@@ -95,24 +91,22 @@ public final class AuthListCommand extends AuthSubcommand {
       AuthFacts facts, SortedMap<String, SortedSet<String>> callers, List<Denial> denied) {
     ObjectNode document = Json.object().put("mode", ModeCommand.Mode.of(facts).toString());
     ArrayNode list = document.putArray("callers");
-    callers.forEach(
-        (name, roles) -> {
-          ObjectNode caller = list.addObject().put("name", name);
-          ArrayNode own = caller.putArray("roles");
-          roles.forEach(own::add);
-          end(facts, name).ifPresent(until -> caller.put("until", until.toString()));
-        });
+    callers.forEach((name, roles) -> {
+      ObjectNode caller = list.addObject().put("name", name);
+      ArrayNode own = caller.putArray("roles");
+      roles.forEach(own::add);
+      end(facts, name).ifPresent(until -> caller.put("until", until.toString()));
+    });
     document.set("roles", RoleCommands.json(facts));
     ArrayNode out = document.putArray("denied");
     denied.forEach(denial -> out.add(denial.subject()));
     ArrayNode details = document.putArray("denials");
-    denied.forEach(
-        denial ->
-            details
-                .addObject()
-                .put("subject", denial.subject())
-                .put("of", denial.owner())
-                .put("by", denial.author()));
+    denied.forEach(denial ->
+        details
+            .addObject()
+            .put("subject", denial.subject())
+            .put("of", denial.owner())
+            .put("by", denial.author()));
     return document;
   }
 }

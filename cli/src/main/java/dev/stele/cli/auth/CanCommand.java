@@ -65,12 +65,11 @@ public final class CanCommand extends AuthSubcommand {
           .all().stream()
               .filter(denial -> denial.owner().equals(subject.name()))
               .findFirst()
-              .ifPresent(
-                  denial ->
-                      note(
-                          "this does not apply to "
-                              + Printable.of(denial.subject())
-                              + ", which is denied"));
+              .ifPresent(denial ->
+                  note(
+                      "this does not apply to "
+                          + Printable.of(denial.subject())
+                          + ", which is denied"));
     }
     if (isJson()) {
       print(
@@ -118,11 +117,8 @@ public final class CanCommand extends AuthSubcommand {
           "--group", "applies only to JWT callers, and " + caller + " is not one");
     }
     return groups.stream()
-        .map(
-            group ->
-                group.startsWith(Principal.JWT)
-                    ? group
-                    : AccessView.issuerPrefix(caller) + "@" + group)
+        .map(group ->
+            group.startsWith(Principal.JWT) ? group : AccessView.issuerPrefix(caller) + "@" + group)
         .toList();
   }
 

@@ -52,11 +52,10 @@ final class Denials {
   /** By subject. */
   List<Denial> all() {
     return facts.below(AuthFacts.DENIAL).entrySet().stream()
-        .map(
-            each -> {
-              String fact = AuthFacts.DENIAL + each.getKey();
-              return new Denial(fact, each.getValue().get(0), facts.author(fact));
-            })
+        .map(each -> {
+          String fact = AuthFacts.DENIAL + each.getKey();
+          return new Denial(fact, each.getValue().get(0), facts.author(fact));
+        })
         .sorted(Comparator.comparing(Denial::subject))
         .toList();
   }

@@ -137,12 +137,11 @@ final class Grants {
   Collection<String> wider(String role, String name) {
     SortedSet<String> wider = new TreeSet<>();
     byName()
-        .forEach(
-            (granted, roles) -> {
-              if (roles.contains(role) && !granted.equals(name) && matches(granted, name)) {
-                wider.add(granted);
-              }
-            });
+        .forEach((granted, roles) -> {
+          if (roles.contains(role) && !granted.equals(name) && matches(granted, name)) {
+            wider.add(granted);
+          }
+        });
     return wider;
   }
 

@@ -58,10 +58,9 @@ record Subject(String name, String certificate, String publicKey, long others) {
             CertificateName.fingerprint(first),
             CertificateName.keyFingerprint(first),
             all.stream()
-                .filter(
-                    other ->
-                        other.getBasicConstraints() < 0
-                            && !other.getPublicKey().equals(first.getPublicKey()))
+                .filter(other ->
+                    other.getBasicConstraints() < 0
+                        && !other.getPublicKey().equals(first.getPublicKey()))
                 .count()));
   }
 

@@ -38,10 +38,9 @@ public final class TenantDeleteCommand extends AccessChangeCommand {
     facts.put(Tenant.PATH + tenant, List.of());
     List<String> roles =
         facts.below(AuthFacts.ROLE).entrySet().stream()
-            .filter(
-                role ->
-                    role.getValue().stream()
-                        .anyMatch(rule -> rule.endsWith(" " + Tenant.TARGET + tenant)))
+            .filter(role ->
+                role.getValue().stream()
+                    .anyMatch(rule -> rule.endsWith(" " + Tenant.TARGET + tenant)))
             .map(Map.Entry::getKey)
             .toList();
     if (!roles.isEmpty()) {

@@ -129,10 +129,9 @@ public final class TenantSetCommand extends AccessChangeCommand {
         await(client.cluster().tenants()).stream()
             .filter(each -> each.name().equals(tenant))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    new CliException(
-                        Reason.NOT_FOUND, "another client has deleted the tenant again", "TENANT"));
+            .orElseThrow(() ->
+                new CliException(
+                    Reason.NOT_FOUND, "another client has deleted the tenant again", "TENANT"));
     List<String> usage = new ArrayList<>();
     for (Quota quota : Quota.STORED) {
       usage.add(TenantCommands.cell(now, quota) + " " + quota.word());
@@ -157,11 +156,10 @@ public final class TenantSetCommand extends AccessChangeCommand {
     }
     boolean isNew = !all.has(Tenant.PATH + tenant);
     List<String> lines = new ArrayList<>(all.lines(Tenant.PATH + tenant));
-    changes.forEach(
-        (start, replacements) -> {
-          lines.removeIf(line -> line.startsWith(start));
-          lines.addAll(replacements);
-        });
+    changes.forEach((start, replacements) -> {
+      lines.removeIf(line -> line.startsWith(start));
+      lines.addAll(replacements);
+    });
     all.set(Tenant.PATH + tenant, lines);
     return isNew;
   }

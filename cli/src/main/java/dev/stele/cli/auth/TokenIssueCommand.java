@@ -140,14 +140,13 @@ abstract class TokenIssueCommand extends TokenSubcommand {
   private ObjectNode report(Optional<Instant> until) {
     ObjectNode node = Json.object().put("name", caller());
     until.ifPresent(end -> node.put("until", end.toString()));
-    previousUntil.ifPresent(
-        end -> {
-          node.put("previousUntil", end.toString());
-          note(
-              "the previous token stays valid until "
-                  + end
-                  + "; if it has leaked, rotate with --keep 0s");
-        });
+    previousUntil.ifPresent(end -> {
+      node.put("previousUntil", end.toString());
+      note(
+          "the previous token stays valid until "
+              + end
+              + "; if it has leaked, rotate with --keep 0s");
+    });
     return reported(node);
   }
 

@@ -83,12 +83,11 @@ public final class ConsoleOptions {
       CompletableFuture<Void> unused =
           browser
               .onExit()
-              .thenAccept(
-                  ended -> {
-                    if (ended.exitValue() != 0) {
-                      terminal.err().println(failed);
-                    }
-                  });
+              .thenAccept(ended -> {
+                if (ended.exitValue() != 0) {
+                  terminal.err().println(failed);
+                }
+              });
     } catch (IOException missing) {
       terminal.err().println(failed);
     }

@@ -90,9 +90,8 @@ final class Callers implements AutoCloseable {
       throws InterruptedException {
     String names =
         callers.stream()
-            .map(
-                name ->
-                    "name " + CertificateName.client(demoCluster.plan().name(), name).uri() + "\n")
+            .map(name ->
+                "name " + CertificateName.client(demoCluster.plan().name(), name).uri() + "\n")
             .collect(Collectors.joining());
     put(by, "grant/" + role, names + "role " + role);
   }

@@ -75,17 +75,16 @@ final class DemoCluster implements AutoCloseable {
   /** The same, asynchronously. */
   CompletableFuture<Void> startNodesMeanwhile() {
     CompletableFuture<Void> started = new CompletableFuture<>();
-    background.execute(
-        () -> {
-          try {
-            startNodes();
-            started.complete(null);
-          } catch (IOException | RuntimeException e) {
-            started.completeExceptionally(e);
-          } catch (InterruptedException ending) {
-            started.cancel(false);
-          }
-        });
+    background.execute(() -> {
+      try {
+        startNodes();
+        started.complete(null);
+      } catch (IOException | RuntimeException e) {
+        started.completeExceptionally(e);
+      } catch (InterruptedException ending) {
+        started.cancel(false);
+      }
+    });
     return started;
   }
 

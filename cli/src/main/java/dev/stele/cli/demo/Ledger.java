@@ -91,13 +91,12 @@ final class Ledger {
       }
     }
     Map<String, Long> last = last();
-    desired.forEach(
-        (service, revision) -> {
-          long done = last.getOrDefault(service, 0L);
-          if (done != revision) {
-            problems.add(service + " is at revision " + done + ", not " + revision);
-          }
-        });
+    desired.forEach((service, revision) -> {
+      long done = last.getOrDefault(service, 0L);
+      if (done != revision) {
+        problems.add(service + " is at revision " + done + ", not " + revision);
+      }
+    });
     return problems;
   }
 }

@@ -48,12 +48,11 @@ record Examination(
         failed);
 
     Map<String, String> failures = new TreeMap<>();
-    endpoints.forEach(
-        (id, endpoint) -> {
-          if (failed.containsKey(endpoint)) {
-            failures.put(id, failed.get(endpoint).getMessage());
-          }
-        });
+    endpoints.forEach((id, endpoint) -> {
+      if (failed.containsKey(endpoint)) {
+        failures.put(id, failed.get(endpoint).getMessage());
+      }
+    });
     Map<List<Object>, Inspection> distinct = new LinkedHashMap<>();
     for (Inspection node : answered.values()) {
       ResponseHeader header = node.response().getHeader();
@@ -79,10 +78,9 @@ record Examination(
               .thenApply(
                   response -> new Inspection(response, askedMillis, System.currentTimeMillis())));
     }
-    asked.forEach(
-        (endpoint, call) ->
-            Nodes.await(call, failure -> failed.put(endpoint, failure))
-                .ifPresent(node -> answered.put(endpoint, node)));
+    asked.forEach((endpoint, call) ->
+        Nodes.await(call, failure -> failed.put(endpoint, failure))
+            .ifPresent(node -> answered.put(endpoint, node)));
   }
 
   /** The findings as the RPC of that name returns them. */

@@ -66,9 +66,8 @@ final class Nodes implements AutoCloseable {
     Optional<TokenSource> token =
         files
             .map(ClientFiles::token)
-            .map(
-                file ->
-                    Require.valid("--token-file", () -> TokenSource.in(file, System::nanoTime)));
+            .map(file ->
+                Require.valid("--token-file", () -> TokenSource.in(file, System::nanoTime)));
     transport =
         new NettyChannels(timeout, "stele-doctor", 1, files.map(ClientFiles::loadTls), token);
   }

@@ -89,10 +89,9 @@ final class SupportBundle {
   }
 
   private <R> void expect(String name, CompletableFuture<R> call, Consumer<R> onResponse) {
-    pending.add(
-        () ->
-            Nodes.await(call, failure -> failures.add(name + ": " + failure.getMessage()))
-                .ifPresent(onResponse));
+    pending.add(() ->
+        Nodes.await(call, failure -> failures.add(name + ": " + failure.getMessage()))
+            .ifPresent(onResponse));
   }
 
   private void add(String name, Message message) {

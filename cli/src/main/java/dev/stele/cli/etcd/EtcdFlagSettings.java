@@ -313,11 +313,10 @@ final class EtcdFlagSettings {
     within("watch-progress-notify-interval", flags::millis, 100, HOUR_MILLIS)
         .ifPresent(millis -> set("etcd.progress-interval", millis + "ms"));
     within("election-timeout", flags::number, 50, 30_000)
-        .ifPresent(
-            millis -> {
-              set("raft.election-timeout-min", millis + "ms");
-              set("raft.election-timeout-max", 2 * millis + "ms");
-            });
+        .ifPresent(millis -> {
+          set("raft.election-timeout-min", millis + "ms");
+          set("raft.election-timeout-max", 2 * millis + "ms");
+        });
     if (flags.get("log-level").isPresent()) {
       flags.set("log-level", flags.get("log-level", "").toLowerCase(Locale.ROOT));
       String level =
@@ -370,20 +369,19 @@ final class EtcdFlagSettings {
       String flag, Function<String, Optional<Long>> read, long min, long max) {
     return read.apply(flag)
         .filter(value -> value != 0)
-        .map(
-            value -> {
-              long allowed = Math.max(min, Math.min(max, value));
-              if (allowed != value) {
-                notes.add(
-                    "--"
-                        + flag
-                        + " is beyond Stele's limit: using "
-                        + allowed
-                        + " instead of "
-                        + value);
-              }
-              return allowed;
-            });
+        .map(value -> {
+          long allowed = Math.max(min, Math.min(max, value));
+          if (allowed != value) {
+            notes.add(
+                "--"
+                    + flag
+                    + " is beyond Stele's limit: using "
+                    + allowed
+                    + " instead of "
+                    + value);
+          }
+          return allowed;
+        });
   }
 
   private static String join(Stream<String> values) {

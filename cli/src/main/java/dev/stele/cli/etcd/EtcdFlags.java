@@ -42,7 +42,8 @@ final class EtcdFlags {
           listen-client-http-urls cipher-suites tls-min-version tls-max-version quota-backend-bytes
           auth-token auth-token-ttl auto-tls peer-auto-tls client-crl-file peer-crl-file
           client-cert-allowed-cn client-cert-allowed-hostname peer-cert-allowed-cn
-          peer-cert-allowed-hostname host-whitelist proxy discovery discovery-srv discovery-endpoints""");
+          peer-cert-allowed-hostname host-whitelist proxy discovery discovery-srv discovery-endpoints\
+          """);
 
   /** Stele's own flags, which also count beside a configuration file. */
   private static final Set<String> OWN = words("without-users api-port-offset revisions");
@@ -69,7 +70,8 @@ final class EtcdFlags {
           distributed-tracing-service-name distributed-tracing-instance-id
           distributed-tracing-sampling-rate enable-v2v3 discovery-srv-name discovery-token discovery-user
           discovery-password discovery-cert discovery-key discovery-cacert client-cert-file
-          client-key-file peer-client-cert-file peer-client-key-file""");
+          client-key-file peer-client-cert-file peer-client-key-file\
+          """);
 
   /** Like all switches, these take a value only after {@code =}. */
   private static final Set<String> IGNORED_SWITCHES =
@@ -83,7 +85,8 @@ final class EtcdFlags {
           peer-skip-client-san-verification enable-v2 next-cluster-version-compatible
           discovery-insecure-transport discovery-insecure-skip-tls-verify cluster-active-size
           cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
-          peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv""");
+          peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv\
+          """);
 
   private final Map<String, String> values = new LinkedHashMap<>();
   private final List<String> ignored = new ArrayList<>();
@@ -128,14 +131,13 @@ final class EtcdFlags {
     ignored.addAll(content.misplaced());
     content
         .flags()
-        .forEach(
-            (key, value) -> {
-              if (isKnown(stable(key))) {
-                values.put(stable(key), value);
-              } else {
-                ignored.add(key);
-              }
-            });
+        .forEach((key, value) -> {
+          if (isKnown(stable(key))) {
+            values.put(stable(key), value);
+          } else {
+            ignored.add(key);
+          }
+        });
   }
 
   private static Set<String> words(String text) {
@@ -276,14 +278,13 @@ final class EtcdFlags {
     Map<String, Double> units =
         Map.of("ns", 1.0, "us", 1e3, "ms", 1e6, "s", 1e9, "m", 6e10, "h", 3.6e12);
     return get(flag)
-        .map(
-            text ->
-                Math.round(
-                    DURATION
-                        .matcher(text)
-                        .results()
-                        .mapToDouble(it -> Double.parseDouble(it.group(1)) * units.get(it.group(2)))
-                        .sum()));
+        .map(text ->
+            Math.round(
+                DURATION
+                    .matcher(text)
+                    .results()
+                    .mapToDouble(it -> Double.parseDouble(it.group(1)) * units.get(it.group(2)))
+                    .sum()));
   }
 
   /** The entries of a comma-separated list. Templates often leave an empty one at the end. */
@@ -308,8 +309,7 @@ final class EtcdFlags {
 
   static PeerUrl url(String flag, String text) {
     return PeerUrl.parse(text.strip())
-        .orElseThrow(
-            () ->
-                invalid(flag, "needs URLs such as https://10.0.0.1:2379, but has '" + text + "'"));
+        .orElseThrow(() ->
+            invalid(flag, "needs URLs such as https://10.0.0.1:2379, but has '" + text + "'"));
   }
 }

@@ -114,15 +114,14 @@ final class EtcdImport {
     return WholeFile.write(
         file,
         Optional.of(FileAccess.OWNER_ONLY),
-        recipients.encrypting(
-            out -> {
-              try {
-                return write(out, feed);
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new InterruptedIOException("the import was interrupted");
-              }
-            }));
+        recipients.encrypting(out -> {
+          try {
+            return write(out, feed);
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the import was interrupted");
+          }
+        }));
   }
 
   private Imported write(OutputStream out, ChangeFeed feed)

@@ -50,11 +50,10 @@ record EtcdMember(String id, List<NodeAddress> nodes, boolean joins) {
     List<String> taken = List.of(own.api(), own.raft());
     Stream<NodeAddress> others =
         nodes.stream()
-            .filter(
-                node ->
-                    !node.id().equals(id)
-                        && !taken.contains(node.api())
-                        && !taken.contains(node.raft()));
+            .filter(node ->
+                !node.id().equals(id)
+                    && !taken.contains(node.api())
+                    && !taken.contains(node.raft()));
     return new EtcdMember(id, Stream.concat(Stream.of(own), others).toList(), joins);
   }
 

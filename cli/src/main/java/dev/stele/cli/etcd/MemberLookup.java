@@ -211,12 +211,11 @@ final class MemberLookup {
   private static MemberIdentity.Roster roster(EtcdRosterResponse response) {
     return new MemberIdentity.Roster(
         response.getMembersList().stream()
-            .map(
-                it ->
-                    new MemberIdentity.Entry(
-                        new NodeAddress(it.getId(), it.getApi(), it.getRaft()),
-                        it.getPending(),
-                        it.getStarted()))
+            .map(it ->
+                new MemberIdentity.Entry(
+                    new NodeAddress(it.getId(), it.getApi(), it.getRaft()),
+                    it.getPending(),
+                    it.getStarted()))
             .toList(),
         response.getRepairs());
   }

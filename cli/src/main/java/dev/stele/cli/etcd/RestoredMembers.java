@@ -80,10 +80,9 @@ record RestoredMembers(List<String> ids, List<String> peerUrls) {
   /** The peer URLs, with this member's first. Empty if the directory has no such log. */
   static List<PeerUrl> ownFirst(Path memberDirectory) throws IOException {
     return log(memberDirectory).stream()
-        .flatMap(
-            log ->
-                log.members().stream()
-                    .sorted(Comparator.comparing(member -> !member.group(1).equals(log.ownId()))))
+        .flatMap(log ->
+            log.members().stream()
+                .sorted(Comparator.comparing(member -> !member.group(1).equals(log.ownId()))))
         .flatMap(member -> PeerUrl.parse(member.group(2)).stream())
         .toList();
   }

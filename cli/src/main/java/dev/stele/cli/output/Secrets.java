@@ -50,12 +50,11 @@ public final class Secrets {
   public static String redact(
       String text, List<String> arguments, Map<String, String> environment, Path directory) {
     List<String> values = given(arguments, directory);
-    environment.forEach(
-        (name, value) -> {
-          if (Forms.NAME.matcher(name).matches()) {
-            values.add(value);
-          }
-        });
+    environment.forEach((name, value) -> {
+      if (Forms.NAME.matcher(name).matches()) {
+        values.add(value);
+      }
+    });
     values.sort(Comparator.comparing(String::length).reversed());
     String rest = redact(text);
     for (String value : values) {

@@ -44,8 +44,7 @@ final class ServerLog {
    * Logs a stack trace for each call that a client aborts. Clients must not be able to fill the
    * disk.
    */
-  private static final String CALLERS_FAULTS =
-      "io.grpc.netty.NettyServerHandler";
+  private static final String CALLERS_FAULTS = "io.grpc.netty.NettyServerHandler";
 
   /** Logs a stack trace for a startup failure, which is then reported in one line anyway. */
   private static final String STARTS = "org.apache.ratis.util.LifeCycle";

@@ -80,12 +80,11 @@ record Invocation(List<String> words, List<String> flags, List<String> program) 
     List<String> all = new ArrayList<>(words);
     flags.stream()
         .distinct()
-        .forEach(
-            flag ->
-                all.addAll(
-                    flag.matches("[^=]*=(-.+|true|false)")
-                        ? List.of(flag)
-                        : List.of(flag.split("=", 2))));
+        .forEach(flag ->
+            all.addAll(
+                flag.matches("[^=]*=(-.+|true|false)")
+                    ? List.of(flag)
+                    : List.of(flag.split("=", 2))));
     if (!program.isEmpty()) {
       all.add("--");
       all.addAll(program);

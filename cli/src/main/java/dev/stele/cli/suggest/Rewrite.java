@@ -62,11 +62,10 @@ record Rewrite(List<String> pattern, List<String> replacement, String note) {
   boolean takesValue(String flag) {
     return pattern.stream()
         .filter(FLAG.asMatchPredicate())
-        .anyMatch(
-            part -> {
-              Matcher start = Pattern.compile(part).matcher(flag + "=");
-              return start.matches() || start.hitEnd();
-            });
+        .anyMatch(part -> {
+          Matcher start = Pattern.compile(part).matcher(flag + "=");
+          return start.matches() || start.hitEnd();
+        });
   }
 
   /** The rewritten command, if this line matches. Adds its note to {@code notes}. */

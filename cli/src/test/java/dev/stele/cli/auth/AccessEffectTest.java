@@ -38,15 +38,14 @@ final class AccessEffectTest {
   private static AuthFacts facts(String more) {
     return new AuthFacts(
         parse(BASE + "; " + more)
-            .map(
-                each ->
-                    new Fact<>(
-                        FactKey.of(AuthFacts.KIND, each[0]),
-                        each[1].lines().toList(),
-                        1,
-                        1,
-                        1,
-                        Optional.empty()))
+            .map(each ->
+                new Fact<>(
+                    FactKey.of(AuthFacts.KIND, each[0]),
+                    each[1].lines().toList(),
+                    1,
+                    1,
+                    1,
+                    Optional.empty()))
             .toList(),
         Limits.FEATURE_LEVEL_MAX);
   }
@@ -54,12 +53,10 @@ final class AccessEffectTest {
   private static List<String> warnings(String more, String change) {
     List<Operation> edits =
         parse(change)
-            .map(
-                each ->
-                    each.length == 1
-                        ? Operation.delete(FactKey.of(AuthFacts.KIND, each[0]))
-                        : Operation.put(
-                            FactKey.of(AuthFacts.KIND, each[0]), each[1].lines().toList()))
+            .map(each ->
+                each.length == 1
+                    ? Operation.delete(FactKey.of(AuthFacts.KIND, each[0]))
+                    : Operation.put(FactKey.of(AuthFacts.KIND, each[0]), each[1].lines().toList()))
             .toList();
     return PermissionEdits.warnings(facts(more), edits, NOW);
   }
@@ -164,13 +161,11 @@ final class AccessEffectTest {
       for (String kept : rules) {
         boolean remains =
             keys.stream()
-                .anyMatch(
-                    key ->
-                        Stream.of(lost, kept)
-                            .allMatch(
-                                rule ->
-                                    view.rightsOfRules(List.of(rule)).key(Access.WRITE, key)
-                                        == Rights.Verdict.ALLOWED));
+                .anyMatch(key ->
+                    Stream.of(lost, kept)
+                        .allMatch(rule ->
+                            view.rightsOfRules(List.of(rule)).key(Access.WRITE, key)
+                                == Rights.Verdict.ALLOWED));
         if (remains
             == warnings(
                     "role/w=" + lost + "; role/k=" + kept + "; grant/k=name cn:bob,role k",

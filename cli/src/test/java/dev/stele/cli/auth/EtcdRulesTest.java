@@ -19,11 +19,10 @@ final class EtcdRulesTest {
             "read etcd:a//b c~", "read stele-etcd/=a/=/=b!20c~7e",
             "read desired/etcd:a", "read desired/etcd:a",
             "read cluster", "read cluster")
-        .forEach(
-            (written, stored) -> {
-              assertThat(EtcdRules.encode(written)).isEqualTo(stored);
-              assertThat(EtcdRules.decode(stored)).isEqualTo(written);
-            });
+        .forEach((written, stored) -> {
+          assertThat(EtcdRules.encode(written)).isEqualTo(stored);
+          assertThat(EtcdRules.decode(stored)).isEqualTo(written);
+        });
   }
 
   @Test

@@ -19,9 +19,8 @@ final class GrantsTest {
 
   private static AuthFacts facts(Map<String, List<String>> lines) {
     List<Fact<List<String>>> all = new ArrayList<>();
-    lines.forEach(
-        (name, body) ->
-            all.add(new Fact<>(FactKey.of(AuthFacts.KIND, name), body, 1, 7, 1, Optional.empty())));
+    lines.forEach((name, body) ->
+        all.add(new Fact<>(FactKey.of(AuthFacts.KIND, name), body, 1, 7, 1, Optional.empty())));
     return new AuthFacts(all, 4);
   }
 

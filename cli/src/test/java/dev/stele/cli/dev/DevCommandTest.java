@@ -61,7 +61,8 @@ final class DevCommandTest {
         """
         #!/bin/sh
         [ "${3##*/n1/}" != server.yaml ] || { echo 'no such disk'; exit 1; }
-        exec sleep 600""");
+        exec sleep 600\
+        """);
     Result result = cli.run("dev", "--detach", "--port", String.valueOf(port));
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err())

@@ -79,18 +79,16 @@ public final class Released {
 
   /** Checks that each file of one release has no line that is missing from its current lines. */
   static void assertKeptFrom(Path release, Map<String, List<String>> files) {
-    files.forEach(
-        (file, now) -> {
-          if (!Files.exists(release.resolve(file))) {
-            write(file, now);
-          }
-        });
-    files.forEach(
-        (file, now) -> {
-          Set<String> lost = whole(read(release.resolve(file)));
-          lost.removeAll(whole(now));
-          assertThat(lost).as("lines of %s that this build lacks", release.resolve(file)).isEmpty();
-        });
+    files.forEach((file, now) -> {
+      if (!Files.exists(release.resolve(file))) {
+        write(file, now);
+      }
+    });
+    files.forEach((file, now) -> {
+      Set<String> lost = whole(read(release.resolve(file)));
+      lost.removeAll(whole(now));
+      assertThat(lost).as("lines of %s that this build lacks", release.resolve(file)).isEmpty();
+    });
   }
 
   private static Set<String> whole(List<String> lines) {

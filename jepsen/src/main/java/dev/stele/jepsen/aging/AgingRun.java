@@ -249,12 +249,11 @@ public final class AgingRun {
 
   private void writeSamples() throws IOException {
     List<String> lines = new ArrayList<>();
-    samples.forEach(
-        (resource, values) ->
-            lines.add(
-                values.stream()
-                    .map(String::valueOf)
-                    .collect(Collectors.joining(",", resource.label() + ",", ""))));
+    samples.forEach((resource, values) ->
+        lines.add(
+            values.stream()
+                .map(String::valueOf)
+                .collect(Collectors.joining(",", resource.label() + ",", ""))));
     Files.write(folder.resolve("samples.csv"), lines);
   }
 

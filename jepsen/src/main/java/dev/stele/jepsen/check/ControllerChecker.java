@@ -81,16 +81,15 @@ public final class ControllerChecker implements Checker {
         findings.add("two actors", key + " has two actors in one term", last, operation);
       }
     }
-    lastOfTerm.forEach(
-        (token, last) -> {
-          for (Operation later : firstOfTerm.tailMap(token, false).values()) {
-            if (later.call() < last.end()
-                && (haveOneActor(last, later) || leases.standing(token, later.call()) != null)) {
-              String name = later.call() < last.call() ? "token fell" : "two actors";
-              findings.add(name, key + " was handed over before its term ended", last, later);
-            }
-          }
-        });
+    lastOfTerm.forEach((token, last) -> {
+      for (Operation later : firstOfTerm.tailMap(token, false).values()) {
+        if (later.call() < last.end()
+            && (haveOneActor(last, later) || leases.standing(token, later.call()) != null)) {
+          String name = later.call() < last.call() ? "token fell" : "two actors";
+          findings.add(name, key + " was handed over before its term ended", last, later);
+        }
+      }
+    });
   }
 
   private static boolean haveOneActor(Operation one, Operation other) {

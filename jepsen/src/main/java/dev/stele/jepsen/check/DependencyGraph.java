@@ -198,12 +198,11 @@ final class DependencyGraph {
       Map<String, List<Element>> unseen = new HashMap<>();
       lists
           .writers()
-          .forEach(
-              (element, writer) -> {
-                if (transactions.get(writer).isOk() && !seen.contains(element)) {
-                  unseen.computeIfAbsent(element.key(), key -> new ArrayList<>()).add(element);
-                }
-              });
+          .forEach((element, writer) -> {
+            if (transactions.get(writer).isOk() && !seen.contains(element)) {
+              unseen.computeIfAbsent(element.key(), key -> new ArrayList<>()).add(element);
+            }
+          });
       return unseen;
     }
 

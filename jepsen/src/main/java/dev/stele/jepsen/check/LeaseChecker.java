@@ -208,11 +208,10 @@ public final class LeaseChecker implements Checker {
               .add(operation);
         }
       }
-      claims.forEach(
-          (name, acquisitions) -> {
-            checkEpochs(name, acquisitions, findings);
-            owners.check(name, acquisitions, findings);
-          });
+      claims.forEach((name, acquisitions) -> {
+        checkEpochs(name, acquisitions, findings);
+        owners.check(name, acquisitions, findings);
+      });
       return findings.isEmpty() && owners.unknown != null
           ? new Verdict.Unknown("the history does not have an owner's lease:  " + owners.unknown)
           : findings.verdict();

@@ -345,9 +345,8 @@ public record ListAppendChecker(String name, boolean realTime) implements Checke
       List<Integer> members = cycle.stream().map(Dependency::from).toList();
       String says =
           cycle.stream()
-              .map(
-                  step ->
-                      step.text(1 + members.indexOf(step.from()), 1 + members.indexOf(step.to())))
+              .map(step ->
+                  step.text(1 + members.indexOf(step.from()), 1 + members.indexOf(step.to())))
               .collect(Collectors.joining("; "));
       return new Anomaly(name, says, members.stream().map(transactions::get).toList());
     }

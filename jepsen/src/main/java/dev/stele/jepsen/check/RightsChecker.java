@@ -76,13 +76,12 @@ public final class RightsChecker implements Checker {
     }
     history.stream()
         .sorted(Comparator.comparingLong(Operation::call))
-        .forEach(
-            operation -> {
-              if (operation.action() instanceof Action.Permit permit
-                  && callers.containsKey(permit.caller())) {
-                callers.get(permit.caller()).reported(permit, operation);
-              }
-            });
+        .forEach(operation -> {
+          if (operation.action() instanceof Action.Permit permit
+              && callers.containsKey(permit.caller())) {
+            callers.get(permit.caller()).reported(permit, operation);
+          }
+        });
     return callers;
   }
 

@@ -86,15 +86,14 @@ public final class SetAndCounterCheckers {
           }
         }
         RealTime.walk(operations, this::returned, this::called);
-        missedBy.forEach(
-            (number, read) -> {
-              boolean isBack = lastSeen.getOrDefault(number, Long.MIN_VALUE) > read.call();
-              findings.add(
-                  isBack ? "stale" : "lost",
-                  element(number) + (isBack ? " is missing for a while" : " is gone"),
-                  shownBy.get(number),
-                  read);
-            });
+        missedBy.forEach((number, read) -> {
+          boolean isBack = lastSeen.getOrDefault(number, Long.MIN_VALUE) > read.call();
+          findings.add(
+              isBack ? "stale" : "lost",
+              element(number) + (isBack ? " is missing for a while" : " is gone"),
+              shownBy.get(number),
+              read);
+        });
         return adds.stream().filter(add -> add.isOk() && add.end() >= lastRead).count();
       }
 

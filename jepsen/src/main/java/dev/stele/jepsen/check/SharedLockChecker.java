@@ -33,11 +33,10 @@ public final class SharedLockChecker implements Checker {
         .filter(it -> it.isOk() && appliesTo(it))
         .sorted(Comparator.comparingLong(Operation::call))
         .collect(Collectors.groupingBy(it -> share(it).lock(), TreeMap::new, Collectors.toList()))
-        .forEach(
-            (lock, sections) -> {
-              checkHolders(lock, sections, findings);
-              checkTokens(lock, sections, findings);
-            });
+        .forEach((lock, sections) -> {
+          checkHolders(lock, sections, findings);
+          checkTokens(lock, sections, findings);
+        });
     return findings.verdict();
   }
 

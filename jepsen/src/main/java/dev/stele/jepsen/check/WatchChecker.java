@@ -55,15 +55,14 @@ public final class WatchChecker implements Checker {
       }
     }
     List<String> behind = new ArrayList<>();
-    watches.forEach(
-        (name, reported) -> {
-          reported.sort(Comparator.comparingLong(Operation::call));
-          Stream stream = new Stream(committed, findings);
-          reported.forEach(stream::next);
-          if (stream.isBehind()) {
-            behind.add(name + " at revision " + stream.position);
-          }
-        });
+    watches.forEach((name, reported) -> {
+      reported.sort(Comparator.comparingLong(Operation::call));
+      Stream stream = new Stream(committed, findings);
+      reported.forEach(stream::next);
+      if (stream.isBehind()) {
+        behind.add(name + " at revision " + stream.position);
+      }
+    });
     return findings.isEmpty() && !behind.isEmpty()
         ? new Verdict.Unknown("watches did not catch up: " + String.join(", ", behind))
         : findings.verdict();
@@ -228,13 +227,11 @@ public final class WatchChecker implements Checker {
         changes.replaceAll(
             (key, change) -> new Change(key, change.value(), state.put(key, change.value())));
       }
-      commits.forEach(
-          (revision, changes) ->
-              changes.forEach(
-                  (key, change) -> {
-                    byKey.computeIfAbsent(key, name -> new TreeMap<>()).put(revision, change);
-                    stood.add(new Given(key, change.value()));
-                  }));
+      commits.forEach((revision, changes) ->
+          changes.forEach((key, change) -> {
+            byKey.computeIfAbsent(key, name -> new TreeMap<>()).put(revision, change);
+            stood.add(new Given(key, change.value()));
+          }));
     }
 
     boolean isEmpty() {
@@ -247,14 +244,13 @@ public final class WatchChecker implements Checker {
           prefix,
           selected -> {
             NavigableMap<Long, Map<String, Change>> all = new TreeMap<>();
-            commits.forEach(
-                (revision, changes) -> {
-                  Map<String, Change> some = new TreeMap<>(changes);
-                  some.keySet().removeIf(key -> !key.startsWith(selected));
-                  if (!some.isEmpty()) {
-                    all.put(revision, some);
-                  }
-                });
+            commits.forEach((revision, changes) -> {
+              Map<String, Change> some = new TreeMap<>(changes);
+              some.keySet().removeIf(key -> !key.startsWith(selected));
+              if (!some.isEmpty()) {
+                all.put(revision, some);
+              }
+            });
             return all;
           });
     }

@@ -345,15 +345,12 @@ public interface Fault {
       return Arrays.stream(values())
           .filter(each -> each.id().equals(id))
           .findFirst()
-          .orElseThrow(
-              () ->
-                  new IllegalArgumentException(
-                      "unknown fault '"
-                          + id
-                          + "'; the faults are "
-                          + Arrays.stream(values())
-                              .map(Faults::id)
-                              .collect(Collectors.joining(", "))));
+          .orElseThrow(() ->
+              new IllegalArgumentException(
+                  "unknown fault '"
+                      + id
+                      + "'; the faults are "
+                      + Arrays.stream(values()).map(Faults::id).collect(Collectors.joining(", "))));
     }
   }
 }

@@ -69,10 +69,9 @@ public record JepsenHistory(JepsenHistory.Dialect dialect, List<Operation> opera
       return Arrays.stream(Dialect.values())
           .filter(dialect -> dialect.model().equals(model))
           .findAny()
-          .orElseThrow(
-              () ->
-                  new IllegalArgumentException(
-                      "cannot infer the model from its operations; specify --model"));
+          .orElseThrow(() ->
+              new IllegalArgumentException(
+                  "cannot infer the model from its operations; specify --model"));
     } else if (REGISTER.containsAll(functions)) {
       return Dialect.KNOSSOS_CAS_REGISTER;
     } else if (KV.containsAll(functions)) {
@@ -156,9 +155,8 @@ public record JepsenHistory(JepsenHistory.Dialect dialect, List<Operation> opera
         operations.add(operation(dialect, rows.get(call), row, call, i));
       }
     }
-    calls.forEach(
-        (process, call) ->
-            operations.add(operation(dialect, rows.get(call), null, call, rows.size())));
+    calls.forEach((process, call) ->
+        operations.add(operation(dialect, rows.get(call), null, call, rows.size())));
     return operations;
   }
 

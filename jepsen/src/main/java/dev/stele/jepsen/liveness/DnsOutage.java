@@ -64,13 +64,12 @@ final class DnsOutage {
 
   void run(Duration duration) throws IOException, InterruptedException, Violation {
     RightsWorkload.permissions()
-        .forEach(
-            (key, body) ->
-                operator
-                    .facts()
-                    .raw()
-                    .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
-                    .join());
+        .forEach((key, body) ->
+            operator
+                .facts()
+                .raw()
+                .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
+                .join());
     cluster.startRelays(Nodes.START_TIMEOUT);
     progress.watch(nodes.all());
     progress.requireService();

@@ -204,9 +204,8 @@ final class LostDisks {
   private boolean hasThreeVoters() {
     try {
       return client.cluster().status().join().nodes().stream()
-              .filter(
-                  it ->
-                      it.role() == NodeStatus.Role.LEADER || it.role() == NodeStatus.Role.FOLLOWER)
+              .filter(it ->
+                  it.role() == NodeStatus.Role.LEADER || it.role() == NodeStatus.Role.FOLLOWER)
               .count()
           == Nodes.VOTERS;
     } catch (CompletionException unavailable) {

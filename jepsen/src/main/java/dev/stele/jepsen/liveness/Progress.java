@@ -245,16 +245,15 @@ final class Progress {
 
   private static String describe(ClusterStatus status) {
     return status.nodes().stream()
-        .map(
-            it ->
-                String.format(
-                    Locale.ROOT,
-                    "%n  %s %s, term %d, revision %d %s",
-                    it.id(),
-                    it.role(),
-                    it.term(),
-                    it.revision(),
-                    it.detail()))
+        .map(it ->
+            String.format(
+                Locale.ROOT,
+                "%n  %s %s, term %d, revision %d %s",
+                it.id(),
+                it.role(),
+                it.term(),
+                it.revision(),
+                it.detail()))
         .collect(Collectors.joining());
   }
 

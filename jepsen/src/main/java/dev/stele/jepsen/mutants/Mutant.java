@@ -169,10 +169,9 @@ public enum Mutant {
    */
   static List<CellPlan> cells(List<Mutant> mutants, long seed) {
     return Stream.of(Protocol.values())
-        .flatMap(
-            protocol ->
-                byFault(mutants.stream().filter(it -> it.protocol == protocol).toList(), seed)
-                    .map(cell -> cell.through(protocol)))
+        .flatMap(protocol ->
+            byFault(mutants.stream().filter(it -> it.protocol == protocol).toList(), seed)
+                .map(cell -> cell.through(protocol)))
         .toList();
   }
 
@@ -206,15 +205,14 @@ public enum Mutant {
     return Arrays.stream(values())
         .filter(each -> each.id().equals(id))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "unknown mutant '%s'; the mutants are %s"
-                        .formatted(
-                            id,
-                            Arrays.stream(values())
-                                .map(Mutant::id)
-                                .collect(Collectors.joining(", ")))));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "unknown mutant '%s'; the mutants are %s"
+                    .formatted(
+                        id,
+                        Arrays.stream(values())
+                            .map(Mutant::id)
+                            .collect(Collectors.joining(", ")))));
   }
 
   /** Injects a mutant into servers, and reports whether it had an effect. */

@@ -83,10 +83,9 @@ public final class LeaseHolders {
         NUMBER.matcher(holder).results().map(number -> Long.valueOf(number.group())).toList();
     List<Instance> matches =
         instances.stream()
-            .filter(
-                instance ->
-                    holder.matches(".*" + instance + "(\\D.*)?")
-                        || numbers.stream().anyMatch(instance::hasProcess))
+            .filter(instance ->
+                holder.matches(".*" + instance + "(\\D.*)?")
+                    || numbers.stream().anyMatch(instance::hasProcess))
             .toList();
     // A number in a host name or a random suffix can be a thread's id in another instance.
     return matches.size() == 1 ? Optional.of(matches.get(0)) : Optional.empty();

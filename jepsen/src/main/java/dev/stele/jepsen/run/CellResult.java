@@ -261,9 +261,8 @@ public record CellResult(
       for (WorkloadResult workload : result.workloads()) {
         workload
             .anomalies()
-            .forEach(
-                anomaly ->
-                    text.append("\n  ").append(workload.workload()).append(": ").append(anomaly));
+            .forEach(anomaly ->
+                text.append("\n  ").append(workload.workload()).append(": ").append(anomaly));
         if (workload.verdict() == CellResult.Verdict.UNKNOWN) {
           text.append("\n  ").append(workload.workload()).append(": ").append(workload.notes());
         }

@@ -360,9 +360,8 @@ final class CellRun {
 
   private List<LeaderSeen> leaders() {
     return context.leaders().all().stream()
-        .map(
-            leader ->
-                new LeaderSeen(leader.id(), leader.term(), Math.max(0, seconds(leader.seen()))))
+        .map(leader ->
+            new LeaderSeen(leader.id(), leader.term(), Math.max(0, seconds(leader.seen()))))
         .toList();
   }
 

@@ -125,13 +125,12 @@ public final class SandboxRun {
       operator.facts().put(Keys.kind("control"), KindPolicy.json()).join();
       if (together.get(0).isSecure()) {
         RightsWorkload.permissions()
-            .forEach(
-                (key, body) ->
-                    operator
-                        .facts()
-                        .raw()
-                        .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
-                        .join());
+            .forEach((key, body) ->
+                operator
+                    .facts()
+                    .raw()
+                    .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
+                    .join());
       }
       if (hasRelays) {
         cluster.startRelays(SandboxCluster.START_TIMEOUT);
@@ -151,15 +150,14 @@ public final class SandboxRun {
       return cells.subList(0, 1);
     }
     return cells.stream()
-        .takeWhile(
-            cell ->
-                cell.nodes() == first.nodes()
-                    && cell.protocol() == first.protocol()
-                    && cell.isSecure() == first.isSecure()
-                    && cell.fault().needsStubbornNode() == first.fault().needsStubbornNode()
-                    && cell.fault().needsNames() == first.fault().needsNames()
-                    && cell.fault().needsRelays() == first.fault().needsRelays()
-                    && !cell.fault().needsOlderServers())
+        .takeWhile(cell ->
+            cell.nodes() == first.nodes()
+                && cell.protocol() == first.protocol()
+                && cell.isSecure() == first.isSecure()
+                && cell.fault().needsStubbornNode() == first.fault().needsStubbornNode()
+                && cell.fault().needsNames() == first.fault().needsNames()
+                && cell.fault().needsRelays() == first.fault().needsRelays()
+                && !cell.fault().needsOlderServers())
         .toList();
   }
 

@@ -63,11 +63,10 @@ public final class FollowerTunnel implements Closeable {
         cluster.nodes().stream()
             .filter(node -> node != target && follows(node) && node.isReady())
             .findFirst()
-            .ifPresent(
-                next -> {
-                  target = next;
-                  proxy.disconnect();
-                });
+            .ifPresent(next -> {
+              target = next;
+              proxy.disconnect();
+            });
       }
       LockSupport.parkNanos(CHECK_EVERY_NANOS);
     }

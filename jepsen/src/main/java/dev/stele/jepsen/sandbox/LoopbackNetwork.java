@@ -207,12 +207,11 @@ public final class LoopbackNetwork implements Network {
    * clients are not affected.
    */
   public void shape(long bitsPerSecond, Duration roundTrip) {
-    directions.forEach(
-        (link, direction) -> {
-          if (link.from() != HARNESS && link.to() != HARNESS) {
-            direction.shape(bitsPerSecond, roundTrip.dividedBy(2));
-          }
-        });
+    directions.forEach((link, direction) -> {
+      if (link.from() != HARNESS && link.to() != HARNESS) {
+        direction.shape(bitsPerSecond, roundTrip.dividedBy(2));
+      }
+    });
   }
 
   @Override

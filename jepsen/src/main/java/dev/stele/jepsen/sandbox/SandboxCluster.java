@@ -310,10 +310,9 @@ public final class SandboxCluster {
 
   /** Adds variables; preloaded libraries are appended to those that are there. */
   private static void add(Map<String, String> more, Map<String, String> environment) {
-    more.forEach(
-        (name, value) ->
-            environment.merge(
-                name, value, (old, added) -> name.equals(PRELOAD) ? old + ":" + added : added));
+    more.forEach((name, value) ->
+        environment.merge(
+            name, value, (old, added) -> name.equals(PRELOAD) ? old + ":" + added : added));
   }
 
   private String member(String id, int number) {

@@ -144,13 +144,12 @@ final class EtcdNodes implements AutoCloseable {
               .raw()
               // Any local read names the leader, and waits for no other node.
               .get(Keys.bytes(KeySpace.KIND + "/probe"), ReadMode.local())
-              .whenComplete(
-                  (read, failure) -> {
-                    if (failure == null && !read.info().leader().isEmpty()) {
-                      leadership = read.info();
-                    }
-                    askingForLeader.set(false);
-                  });
+              .whenComplete((read, failure) -> {
+                if (failure == null && !read.info().leader().isEmpty()) {
+                  leadership = read.info();
+                }
+                askingForLeader.set(false);
+              });
     }
   }
 

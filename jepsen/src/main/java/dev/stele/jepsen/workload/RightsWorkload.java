@@ -181,13 +181,12 @@ public final class RightsWorkload implements Workload {
     for (int caller = 0; caller < CALLERS; caller++) {
       history.add(GRANT + caller(caller), grant(caller(caller)), RightsWorkload::standing);
     }
-    operations.forEach(
-        (process, done) -> {
-          for (long number = 0; number <= done / OPERATIONS_OF_A_KEY; number++) {
-            String name = name(caller(process), process, number);
-            history.add(name, space.key(name), KeySpace::text);
-          }
-        });
+    operations.forEach((process, done) -> {
+      for (long number = 0; number <= done / OPERATIONS_OF_A_KEY; number++) {
+        String name = name(caller(process), process, number);
+        history.add(name, space.key(name), KeySpace::text);
+      }
+    });
     history.report(worker);
   }
 

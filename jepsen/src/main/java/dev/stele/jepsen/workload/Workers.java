@@ -531,24 +531,21 @@ public final class Workers {
           .stele()
           .leases()
           .get("probe")
-          .handle(
-              (answer, thrown) -> {
-                Throwable cause =
-                    thrown instanceof CompletionException ? thrown.getCause() : thrown;
-                return cause instanceof UnavailableException ? List.of() : List.of(named.name());
-              });
+          .handle((answer, thrown) -> {
+            Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+            return cause instanceof UnavailableException ? List.of() : List.of(named.name());
+          });
     }
 
     @Override
     public void close() {
       Stream.concat(all.stream(), others.values().stream())
-          .forEach(
-              each -> {
-                each.store().close();
-                if (each.client() != null) {
-                  each.stele().close();
-                }
-              });
+          .forEach(each -> {
+            each.store().close();
+            if (each.client() != null) {
+              each.stele().close();
+            }
+          });
     }
   }
 }

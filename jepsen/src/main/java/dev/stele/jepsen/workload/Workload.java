@@ -134,15 +134,14 @@ public interface Workload {
       return Arrays.stream(values())
           .filter(each -> each.id().equals(id))
           .findFirst()
-          .orElseThrow(
-              () ->
-                  new IllegalArgumentException(
-                      "unknown workload '"
-                          + id
-                          + "'; the workloads are "
-                          + Arrays.stream(values())
-                              .map(Workloads::id)
-                              .collect(Collectors.joining(", "))));
+          .orElseThrow(() ->
+              new IllegalArgumentException(
+                  "unknown workload '"
+                      + id
+                      + "'; the workloads are "
+                      + Arrays.stream(values())
+                          .map(Workloads::id)
+                          .collect(Collectors.joining(", "))));
     }
   }
 

@@ -111,7 +111,8 @@ final class LinearizationSearchTest {
             no order explains the last of these
               1. process 1 [0.000-0.000 ms] write k 'a'
               2. process 1 [0.000-0.000 ms] write k 'b'
-              3. process 2 [0.000-0.000 ms] read k: 'a'""");
+              3. process 2 [0.000-0.000 ms] read k: 'a'\
+            """);
   }
 
   /** Trying each at each point would fill any memory. That cap is the same on every machine. */

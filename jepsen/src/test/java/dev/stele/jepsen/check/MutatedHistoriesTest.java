@@ -176,10 +176,9 @@ final class MutatedHistoriesTest {
               it.action() instanceof Action.Write write
                   && write.value() != null
                   && history.stream()
-                      .anyMatch(
-                          other ->
-                              other.action() instanceof Action.Read read
-                                  && Objects.equals(read.value(), write.value())));
+                      .anyMatch(other ->
+                          other.action() instanceof Action.Read read
+                              && Objects.equals(read.value(), write.value())));
     }
 
     static List<Operation> withoutReadWrite(List<Operation> history) {
@@ -227,9 +226,8 @@ final class MutatedHistoriesTest {
           it ->
               ((Action.Txn) it.action())
                   .steps().stream()
-                      .anyMatch(
-                          step ->
-                              step instanceof Action.Append append && append.element() == element));
+                      .anyMatch(step ->
+                          step instanceof Action.Append append && append.element() == element));
     }
 
     static List<Operation> abortedRead(List<Operation> history) {

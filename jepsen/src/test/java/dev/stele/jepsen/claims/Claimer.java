@@ -60,15 +60,14 @@ final class Claimer {
     all.begins();
     CompletableFuture<?> unused =
         next()
-            .whenComplete(
-                (done, failure) -> {
-                  if (causeOf(failure) instanceof FencedException) {
-                    lease = null;
-                  }
-                  all.ends();
-                  int pause = MAX_PAUSE_MILLIS - MIN_PAUSE_MILLIS;
-                  all.after(MIN_PAUSE_MILLIS + random.nextInt(pause), this::step);
-                });
+            .whenComplete((done, failure) -> {
+              if (causeOf(failure) instanceof FencedException) {
+                lease = null;
+              }
+              all.ends();
+              int pause = MAX_PAUSE_MILLIS - MIN_PAUSE_MILLIS;
+              all.after(MIN_PAUSE_MILLIS + random.nextInt(pause), this::step);
+            });
   }
 
   private CompletableFuture<?> next() {
@@ -81,17 +80,16 @@ final class Claimer {
       return client
           .claims()
           .next(pool, held.ref())
-          .thenAccept(
-              grant -> {
-                owned.add(grant);
-                all.hasTaken(
-                    new Claimers.Taken(
-                        grant.key().name(),
-                        grant.owner(),
-                        held.token(),
-                        grant.epoch(),
-                        grant.revision()));
-              });
+          .thenAccept(grant -> {
+            owned.add(grant);
+            all.hasTaken(
+                new Claimers.Taken(
+                    grant.key().name(),
+                    grant.owner(),
+                    held.token(),
+                    grant.epoch(),
+                    grant.revision()));
+          });
     }
     ClaimGrant oldest = owned.remove();
     return random.nextInt(8) == 0

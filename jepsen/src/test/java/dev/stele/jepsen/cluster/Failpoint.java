@@ -39,14 +39,14 @@ public record Failpoint(String type, String method, String place, int from) {
   /** The rule as Byteman reads it. */
   public String text() {
     return """
-        RULE %s
-        CLASS %s
-        METHOD %s
-        %s
-        IF incrementCounter("steps") >= %s
-        DO traceln("%s%s"); killJVM()
-        ENDRULE
-        """
+    RULE %s
+    CLASS %s
+    METHOD %s
+    %s
+    IF incrementCounter("steps") >= %s
+    DO traceln("%s%s"); killJVM()
+    ENDRULE
+    """
         .formatted(this, type, method, place, from, LAST_WORDS, this);
   }
 

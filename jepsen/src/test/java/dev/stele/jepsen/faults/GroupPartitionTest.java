@@ -26,10 +26,8 @@ final class GroupPartitionTest {
   void oneNodeReachesBothSidesOfABridge(int size) {
     assertThat(
             IntStream.range(0, size)
-                .filter(
-                    node ->
-                        IntStream.range(0, size)
-                            .allMatch(to -> hears(Shape.BRIDGE, node, to, size))))
+                .filter(node ->
+                    IntStream.range(0, size).allMatch(to -> hears(Shape.BRIDGE, node, to, size))))
         .hasSize(1);
   }
 

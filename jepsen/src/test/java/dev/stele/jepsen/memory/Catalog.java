@@ -136,11 +136,10 @@ final class Catalog {
     }
     return !endpoint.rpc().isEmpty()
         && endpoints.subList(0, endpoints.indexOf(endpoint)).stream()
-            .anyMatch(
-                it ->
-                    it.rpc().equals(endpoint.rpc())
-                        && it.verb().equals(endpoint.verb())
-                        && it.listener() == endpoint.listener());
+            .anyMatch(it ->
+                it.rpc().equals(endpoint.rpc())
+                    && it.verb().equals(endpoint.verb())
+                    && it.listener() == endpoint.listener());
   }
 
   /** The samples that the node has rejected so far, although they should be valid. */

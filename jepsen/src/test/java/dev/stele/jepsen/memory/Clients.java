@@ -30,15 +30,14 @@ final class Clients implements AutoCloseable {
       Call call = new Call(request);
       channel
           .eventLoop()
-          .execute(
-              () -> {
-                if (channel.isActive()) {
-                  protocol.write(channel, call);
-                  channel.flush();
-                } else {
-                  call.outcome.complete(Protocol.DISCONNECTED);
-                }
-              });
+          .execute(() -> {
+            if (channel.isActive()) {
+              protocol.write(channel, call);
+              channel.flush();
+            } else {
+              call.outcome.complete(Protocol.DISCONNECTED);
+            }
+          });
       return call;
     }
 

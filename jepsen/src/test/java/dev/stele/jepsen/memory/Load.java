@@ -96,10 +96,9 @@ record Load(String name, List<Shape> shapes, Behavior behavior, boolean http1) {
   static List<Behavior> behaviors(Shape shape, boolean http1) {
     return Arrays.stream(Behavior.values())
         .filter(behavior -> behavior != Behavior.NORMAL || shape.lasts())
-        .filter(
-            behavior ->
-                (behavior != Behavior.UNREAD_SOCKET && behavior != Behavior.FULL_POOL)
-                    || (!http1 && shape.bytes() > 50_000 && !shape.isGenerated()))
+        .filter(behavior ->
+            (behavior != Behavior.UNREAD_SOCKET && behavior != Behavior.FULL_POOL)
+                || (!http1 && shape.bytes() > 50_000 && !shape.isGenerated()))
         .toList();
   }
 

@@ -183,11 +183,10 @@ final class ManyClientsIT {
     /** Starts a range of clients, and checks them after a line of input. Ends with its input. */
     public static void main(String[] args) throws IOException {
       Thread.currentThread()
-          .setUncaughtExceptionHandler(
-              (thread, failure) -> {
-                System.out.println(Throwables.getStackTraceAsString(failure));
-                System.exit(1);
-              });
+          .setUncaughtExceptionHandler((thread, failure) -> {
+            System.out.println(Throwables.getStackTraceAsString(failure));
+            System.exit(1);
+          });
       BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
       List<Client> clients = new ArrayList<>();
       for (int i = Integer.parseInt(args[1]); i < Integer.parseInt(args[2]); i++) {

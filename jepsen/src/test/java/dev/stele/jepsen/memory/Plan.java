@@ -58,9 +58,8 @@ enum Plan {
 
   private static Stream<Case> cases(Endpoint endpoint, String shape) {
     return Load.versions(endpoint).stream()
-        .flatMap(
-            http1 ->
-                Arrays.stream(Behavior.values()).map(it -> new Case(endpoint, shape, it, http1)));
+        .flatMap(http1 ->
+            Arrays.stream(Behavior.values()).map(it -> new Case(endpoint, shape, it, http1)));
   }
 
   private void add(Shape shape, Case one, Map<String, Load> loads) {

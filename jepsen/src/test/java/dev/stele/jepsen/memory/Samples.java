@@ -53,13 +53,12 @@ final class Samples {
           ENTRY
               .matcher(new String(file.readAllBytes(), UTF_8))
               .results()
-              .map(
-                  entry ->
-                      new Sample(
-                          entry.group(1),
-                          entry.group(2),
-                          List.of(entry.group(3).strip().split(" ")),
-                          entry.group(4).strip()))
+              .map(entry ->
+                  new Sample(
+                      entry.group(1),
+                      entry.group(2),
+                      List.of(entry.group(3).strip().split(" ")),
+                      entry.group(4).strip()))
               .toList();
     }
   }
@@ -137,14 +136,13 @@ final class Samples {
     Message.Builder padded = message.newBuilderForType();
     message
         .getAllFields()
-        .forEach(
-            (field, value) -> {
-              if (value instanceof List<?> elements) {
-                elements.forEach(element -> padded.addRepeatedField(field, paddedValue(element)));
-              } else {
-                padded.setField(field, paddedValue(value));
-              }
-            });
+        .forEach((field, value) -> {
+          if (value instanceof List<?> elements) {
+            elements.forEach(element -> padded.addRepeatedField(field, paddedValue(element)));
+          } else {
+            padded.setField(field, paddedValue(value));
+          }
+        });
     return padded.build();
   }
 

@@ -146,10 +146,8 @@ class SaturationIT {
   private void putAtOnce(List<Call.Request> puts, int count) {
     List<Clients.Connection> connections =
         IntStream.range(0, count)
-            .mapToObj(
-                i ->
-                    clients.connect(
-                        ports.get(i % 3), Endpoint.Listener.ETCD, false, Behavior.NORMAL))
+            .mapToObj(i ->
+                clients.connect(ports.get(i % 3), Endpoint.Listener.ETCD, false, Behavior.NORMAL))
             .toList();
     long start = System.nanoTime();
     Function<String, String> timed =
@@ -159,11 +157,8 @@ class SaturationIT {
                 : outcome + ", late";
     IntStream.range(0, 600)
         .mapToObj(i -> connections.get(i % connections.size()).send(puts.get(i % puts.size())))
-        .map(
-            call ->
-                call.outcome
-                    .thenApply(timed)
-                    .completeOnTimeout("no response", 70, TimeUnit.SECONDS))
+        .map(call ->
+            call.outcome.thenApply(timed).completeOnTimeout("no response", 70, TimeUnit.SECONDS))
         .toList()
         .forEach(outcome -> outcomes.merge(outcome.join(), 1L, Long::sum));
     System.out.printf(

@@ -32,14 +32,13 @@ public final class CountedWay implements AutoCloseable {
    */
   public CountedWay(String node) throws IOException {
     proxy =
-        new TcpProxy(
-            () -> {
-              connections.add(System.nanoTime());
-              Route route = Route.to(node);
-              route.requests().observe(new FrameParser());
-              route.responses().observe(sent -> bytes.addAndGet(sent.remaining()));
-              return route;
-            });
+        new TcpProxy(() -> {
+          connections.add(System.nanoTime());
+          Route route = Route.to(node);
+          route.requests().observe(new FrameParser());
+          route.responses().observe(sent -> bytes.addAndGet(sent.remaining()));
+          return route;
+        });
   }
 
   /** Where clients are to go instead. */

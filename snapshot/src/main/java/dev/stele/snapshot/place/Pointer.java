@@ -28,12 +28,11 @@ public final class Pointer {
   public static PublishedSnapshot read(InputStream in) throws IOException {
     String name = new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8).strip();
     return PublishedSnapshot.parse(name)
-        .orElseThrow(
-            () ->
-                new Damaged(
-                    name.isEmpty()
-                        ? "the pointer '" + NAME + "' is empty"
-                        : "the pointer '" + NAME + "' does not contain a snapshot name"));
+        .orElseThrow(() ->
+            new Damaged(
+                name.isEmpty()
+                    ? "the pointer '" + NAME + "' is empty"
+                    : "the pointer '" + NAME + "' does not contain a snapshot name"));
   }
 
   /** The pointer was read, and names no snapshot. */

@@ -68,13 +68,12 @@ public final class SnapshotCatalogue {
    */
   public Optional<Fetched> fetchNewest(Path into, Predicate<SnapshotHeader> wanted)
       throws IOException {
-    return newest(
-        snapshot -> {
-          Content content =
-              WholeFile.write(
-                  into, copy -> VerifyingStream.copy(place, snapshot, copy, wanted, nanoTime));
-          return new Fetched(snapshot, content.header(), content.summary(), into);
-        });
+    return newest(snapshot -> {
+      Content content =
+          WholeFile.write(
+              into, copy -> VerifyingStream.copy(place, snapshot, copy, wanted, nanoTime));
+      return new Fetched(snapshot, content.header(), content.summary(), into);
+    });
   }
 
   /**
@@ -100,21 +99,20 @@ public final class SnapshotCatalogue {
    */
   public <T> Optional<T> readNewest(Predicate<SnapshotHeader> wanted, Reading<T> reading) {
     try {
-      return newest(
-          snapshot ->
-              VerifyingStream.read(
-                  place,
-                  snapshot,
-                  OutputStream.nullOutputStream(),
-                  wanted,
-                  nanoTime,
-                  reader -> {
-                    T made = reading.read(reader);
-                    if (reader.summary().isEmpty()) {
-                      throw new IllegalStateException("not all facts were read");
-                    }
-                    return made;
-                  }));
+      return newest(snapshot ->
+          VerifyingStream.read(
+              place,
+              snapshot,
+              OutputStream.nullOutputStream(),
+              wanted,
+              nanoTime,
+              reader -> {
+                T made = reading.read(reader);
+                if (reader.summary().isEmpty()) {
+                  throw new IllegalStateException("not all facts were read");
+                }
+                return made;
+              }));
     } catch (IOException e) {
       throw new UncheckedIOException("nothing is written, so that can't fail", e);
     }

@@ -177,14 +177,13 @@ public final class SnapshotPublisher {
     try {
       return place
           .latest()
-          .map(
-              latest -> {
-                publishedRevision = latest.revision();
-                Duration age = Duration.between(latest.takenAt(), wallClock.get());
-                return age.isNegative() || age.compareTo(plan.every()) > 0
-                    ? Duration.ZERO
-                    : plan.every().minus(age);
-              })
+          .map(latest -> {
+            publishedRevision = latest.revision();
+            Duration age = Duration.between(latest.takenAt(), wallClock.get());
+            return age.isNegative() || age.compareTo(plan.every()) > 0
+                ? Duration.ZERO
+                : plan.every().minus(age);
+          })
           .orElse(Duration.ZERO);
     } catch (IOException damaged) {
       // The next snapshot corrects this.

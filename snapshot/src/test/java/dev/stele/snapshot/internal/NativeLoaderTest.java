@@ -84,14 +84,13 @@ final class NativeLoaderTest {
 
   @Test
   void namesEachFailureAndTheRemedy() {
-    assertThatThrownBy(
-            () ->
-                NativeLoader.load(
-                    "a library",
-                    preferred.toString(),
-                    directory -> {
-                      throw new UnsatisfiedLinkError(NOEXEC);
-                    }))
+    assertThatThrownBy(() ->
+            NativeLoader.load(
+                "a library",
+                preferred.toString(),
+                directory -> {
+                  throw new UnsatisfiedLinkError(NOEXEC);
+                }))
         .isInstanceOf(IOException.class)
         .hasMessageContainingAll(
             "a library", preferred.toString(), NOEXEC, "STELE_NATIVE_DIR", "TMPDIR", "noexec");

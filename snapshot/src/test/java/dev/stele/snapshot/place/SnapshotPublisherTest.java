@@ -95,11 +95,10 @@ final class SnapshotPublisherTest {
         WholeFile.write(
             file,
             keys.recipients()
-                .encrypting(
-                    out -> {
-                      out.write(SampleSnapshots.bytes(header, SampleSnapshots.facts(10, 10)));
-                      return file;
-                    }));
+                .encrypting(out -> {
+                  out.write(SampleSnapshots.bytes(header, SampleSnapshots.facts(10, 10)));
+                  return file;
+                }));
       }
 
       private void answer() throws IOException {

@@ -48,10 +48,9 @@ final class DeployerTest {
   private static void awaitPhase(StoreClient store, Fact<Rollout> rollout, Phase phase) {
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () ->
-                Calls.await(store.facts().get(rollout.key())).fact().orElseThrow().body().phase()
-                    == phase);
+        .until(() ->
+            Calls.await(store.facts().get(rollout.key())).fact().orElseThrow().body().phase()
+                == phase);
   }
 
   private static String users(StoreClient store) throws InterruptedException {

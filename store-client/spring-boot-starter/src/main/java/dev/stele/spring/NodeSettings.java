@@ -183,12 +183,11 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
   static void putOwnAddresses(Map<String, String> values) {
     nodes(values)
         .filter(node -> node.group(1).equals(values.get(ID)))
-        .forEach(
-            own -> {
-              put(values, "api.listen", own.group(2));
-              put(values, "raft.listen", own.group(4));
-              put(values, "http.listen", "127.0.0.1:" + (Integer.parseInt(own.group(3)) + 2));
-            });
+        .forEach(own -> {
+          put(values, "api.listen", own.group(2));
+          put(values, "raft.listen", own.group(4));
+          put(values, "http.listen", "127.0.0.1:" + (Integer.parseInt(own.group(3)) + 2));
+        });
   }
 
   private static void put(Map<String, String> values, String key, @Nullable String value) {
@@ -206,13 +205,12 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
     values.forEach(builder::set);
     Map<String, String> asServers = new HashMap<>(variables);
     Map<String, String> renamed = new HashMap<>();
-    MISSPELLED.forEach(
-        (name, servers) -> {
-          if (variables.containsKey(name)
-              && asServers.putIfAbsent(servers, variables.get(name)) == null) {
-            renamed.put(servers, name);
-          }
-        });
+    MISSPELLED.forEach((name, servers) -> {
+      if (variables.containsKey(name)
+          && asServers.putIfAbsent(servers, variables.get(name)) == null) {
+        renamed.put(servers, name);
+      }
+    });
     try {
       return ServerVariables.buildWithout(asServers, builder);
     } catch (ConfigException invalid) {

@@ -77,12 +77,11 @@ record SteleHealth(boolean up, Map<String, Object> details) {
     details.put("ready", status.ready());
     status
         .shards()
-        .ifPresent(
-            shards -> {
-              details.put("shards", shards.count());
-              details.put("ownedShards", List.copyOf(shards.owned().keySet()));
-              details.put("unownedShards", shards.unowned());
-            });
+        .ifPresent(shards -> {
+          details.put("shards", shards.count());
+          details.put("ownedShards", List.copyOf(shards.owned().keySet()));
+          details.put("unownedShards", shards.unowned());
+        });
     details.put("failingKeys", status.failing().size());
     details.put("stuckKeys", status.stuck().size());
     details.put("problems", status.problems().stream().map(Problem::toString).toList());

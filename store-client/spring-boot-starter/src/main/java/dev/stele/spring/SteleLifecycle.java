@@ -140,22 +140,21 @@ public final class SteleLifecycle implements SmartLifecycle {
     }
     long startNanos = System.nanoTime();
     controllers()
-        .forEach(
-            (name, controller) -> {
-              Duration left = timeout.minusNanos(System.nanoTime() - startNanos);
-              try {
-                controller.awaitReady(left.isNegative() ? Duration.ZERO : left);
-              } catch (UnavailableException late) {
-                throw new IllegalStateException(
-                    "controller "
-                        + name
-                        + " was not ready within stele.startup-timeout ("
-                        + timeout.toMillis()
-                        + " ms): "
-                        + late.getMessage(),
-                    late);
-              }
-            });
+        .forEach((name, controller) -> {
+          Duration left = timeout.minusNanos(System.nanoTime() - startNanos);
+          try {
+            controller.awaitReady(left.isNegative() ? Duration.ZERO : left);
+          } catch (UnavailableException late) {
+            throw new IllegalStateException(
+                "controller "
+                    + name
+                    + " was not ready within stele.startup-timeout ("
+                    + timeout.toMillis()
+                    + " ms): "
+                    + late.getMessage(),
+                late);
+          }
+        });
   }
 
   /** Closes all at the same time, because each may wait 30 s for its work. */

@@ -62,10 +62,8 @@ final class UnknownProperties {
         names.stream().filter(prefix::isAncestorOf).forEach(unknown::add);
       }
     }
-    declared.forEach(
-        (known, hasElements) ->
-            unknown.removeIf(
-                name -> known.equals(name) || (hasElements && known.isAncestorOf(name))));
+    declared.forEach((known, hasElements) ->
+        unknown.removeIf(name -> known.equals(name) || (hasElements && known.isAncestorOf(name))));
     if (!unknown.isEmpty()) {
       LOG.warn("Stele ignores the unknown properties {}; check their spelling", unknown);
     }
@@ -75,9 +73,8 @@ final class UnknownProperties {
     Set<String> unused = new TreeSet<>(variables(environment).keySet());
     unused.removeIf(name -> OTHER_USES.matcher(name).matches() || isReferenced(name, environment));
     Map<ConfigurationPropertyName, Boolean> declared = unused.isEmpty() ? Map.of() : declared();
-    unused.removeIf(
-        name ->
-            declared.entrySet().stream().anyMatch(it -> sets(name, it.getKey(), it.getValue())));
+    unused.removeIf(name ->
+        declared.entrySet().stream().anyMatch(it -> sets(name, it.getKey(), it.getValue())));
     if (!declared.isEmpty() && !unused.isEmpty()) {
       LOG.warn(
           "Stele ignores the environment variables {}, which set no stele.* property. A server's"

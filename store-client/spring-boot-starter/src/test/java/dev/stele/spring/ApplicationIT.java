@@ -119,17 +119,16 @@ final class ApplicationIT {
     await()
         .atMost(TIMEOUT)
         .ignoreExceptions()
-        .until(
-            () ->
-                client
-                    .facts()
-                    .get(Keys.config(name))
-                    .join()
-                    .fact()
-                    .orElseThrow()
-                    .body()
-                    .text()
-                    .equals("3"));
+        .until(() ->
+            client
+                .facts()
+                .get(Keys.config(name))
+                .join()
+                .fact()
+                .orElseThrow()
+                .body()
+                .text()
+                .equals("3"));
   }
 
   private Health awaitHealth(Status status) {

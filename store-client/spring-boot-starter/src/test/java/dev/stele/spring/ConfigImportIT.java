@@ -218,13 +218,11 @@ final class ConfigImportIT {
               "Could not bind",
               "pool.size: 3\nlimit: many",
               "scopedTarget.limit")
-          .forEach(
-              (document, reason) -> {
-                put("live", document);
-                eventually(
-                    () -> assertThat(health(app)).contains(reason).doesNotContain("hunter2"));
-                assertThat(state.get()).isEqualTo("222");
-              });
+          .forEach((document, reason) -> {
+            put("live", document);
+            eventually(() -> assertThat(health(app)).contains(reason).doesNotContain("hunter2"));
+            assertThat(state.get()).isEqualTo("222");
+          });
       store.facts().delete(Keys.config("live")).join();
       eventually(() -> assertThat(health(app)).contains("config/live does not exist"));
       app.getBean(ContextRefresher.class).refresh();

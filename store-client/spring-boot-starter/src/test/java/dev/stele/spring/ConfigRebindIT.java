@@ -618,11 +618,10 @@ final class ConfigRebindIT {
               "pool.size: -1", "pool: violates negative",
               "limit: SECRET", "changed: [limit]",
               "settings: {label: SECRET, range.min: 99}", "Settings.afterPropertiesSet")
-          .forEach(
-              (text, reason) -> {
-                refuse(text, reason);
-                assertThat(health(app)).doesNotContain("SECRET");
-              });
+          .forEach((text, reason) -> {
+            refuse(text, reason);
+            assertThat(health(app)).doesNotContain("SECRET");
+          });
     } finally {
       logger("dev.stele.spring.config").detachAppender(log);
     }

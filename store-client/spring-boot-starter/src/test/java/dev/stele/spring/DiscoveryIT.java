@@ -131,12 +131,11 @@ final class DiscoveryIT {
         .hasStackTraceContaining(PREFIX + "port");
     assertThatThrownBy(() -> service("a", PREFIX + "ttl=1ms").run())
         .hasStackTraceContaining("ttl must be");
-    assertThatThrownBy(
-            () ->
-                service("a")
-                    .resourceLoader(
-                        new DefaultResourceLoader(new FilteredClassLoader(DiscoveryClient.class)))
-                    .run())
+    assertThatThrownBy(() ->
+            service("a")
+                .resourceLoader(
+                    new DefaultResourceLoader(new FilteredClassLoader(DiscoveryClient.class)))
+                .run())
         .hasStackTraceContaining("Spring Cloud is missing");
   }
 
@@ -235,11 +234,10 @@ final class DiscoveryIT {
             .isInstanceOf(UnavailableException.class);
         cluster.restart(0);
         eventually(() -> assertThat(health(early)).contains("registered=true"));
-        eventually(
-            () ->
-                assertThat(late.getBean(DiscoveryClient.class).getServices())
-                    .contains("early", "late")
-                    .doesNotContain("caller"));
+        eventually(() ->
+            assertThat(late.getBean(DiscoveryClient.class).getServices())
+                .contains("early", "late")
+                .doesNotContain("caller"));
       }
     }
   }

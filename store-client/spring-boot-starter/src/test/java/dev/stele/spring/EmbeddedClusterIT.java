@@ -118,19 +118,18 @@ final class EmbeddedClusterIT {
 
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              for (int instance : ALL) {
-                StoreServer server = node(instance).server();
-                if (server.nodeId().equals(server.leadership().standing().leader().orElse(""))) {
-                  long deadline = System.nanoTime() + TIMEOUT.toNanos();
-                  var change =
-                      instance == 2 ? new Membership.Transfer("n0") : new Membership.Remove("n2");
-                  server.membership().change(change, deadline).get(2, TimeUnit.MINUTES);
-                }
-              }
-              return node(2).isClientOnly();
-            });
+        .until(() -> {
+          for (int instance : ALL) {
+            StoreServer server = node(instance).server();
+            if (server.nodeId().equals(server.leadership().standing().leader().orElse(""))) {
+              long deadline = System.nanoTime() + TIMEOUT.toNanos();
+              var change =
+                  instance == 2 ? new Membership.Transfer("n0") : new Membership.Remove("n2");
+              server.membership().change(change, deadline).get(2, TimeUnit.MINUTES);
+            }
+          }
+          return node(2).isClientOnly();
+        });
     assertIsOnlyAClient(2);
     instances.get(2).close();
     start(2, TestPropertyValues.empty());
@@ -148,25 +147,23 @@ final class EmbeddedClusterIT {
         .contains("not a member", "stele cluster add");
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(output.toString().substring(logged).lines())
-                    .filteredOn(line -> line.contains("n2 is only a client"))
-                    .singleElement()
-                    .asString()
-                    .contains("WARN", "not a member", "stele cluster add"));
+        .untilAsserted(() ->
+            assertThat(output.toString().substring(logged).lines())
+                .filteredOn(line -> line.contains("n2 is only a client"))
+                .singleElement()
+                .asString()
+                .contains("WARN", "not a member", "stele cluster add"));
 
     var add = new Membership.Add(node(2).config().address(), false);
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              for (int instance : List.of(0, 1)) {
-                long deadline = System.nanoTime() + TIMEOUT.toNanos();
-                node(instance).server().membership().change(add, deadline).get(2, TimeUnit.MINUTES);
-              }
-              return node(2).server().whyNotReady().isEmpty();
-            });
+        .until(() -> {
+          for (int instance : List.of(0, 1)) {
+            long deadline = System.nanoTime() + TIMEOUT.toNanos();
+            node(instance).server().membership().change(add, deadline).get(2, TimeUnit.MINUTES);
+          }
+          return node(2).server().whyNotReady().isEmpty();
+        });
     assertThat(node(2).isClientOnly()).isFalse();
 
     instances.get(2).close();
@@ -236,15 +233,14 @@ final class EmbeddedClusterIT {
   private void putPermission(String name, String body) {
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              StoreServer server = node(0).server();
-              String leader = server.leadership().standing().leader().orElse("n0");
-              server = node(Integer.parseInt(leader.substring(1))).server();
-              long before = server.revision();
-              server.putPermission(name, body, TIMEOUT).join();
-              return server.revision() > before;
-            });
+        .until(() -> {
+          StoreServer server = node(0).server();
+          String leader = server.leadership().standing().leader().orElse("n0");
+          server = node(Integer.parseInt(leader.substring(1))).server();
+          long before = server.revision();
+          server.putPermission(name, body, TIMEOUT).join();
+          return server.revision() > before;
+        });
   }
 
   private void issueCertificates() throws IOException {

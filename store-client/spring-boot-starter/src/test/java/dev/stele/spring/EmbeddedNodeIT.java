@@ -99,38 +99,30 @@ final class EmbeddedNodeIT {
     MeterRegistry registry = new SimpleMeterRegistry();
     AtomicReference<StoreServer> last = new AtomicReference<>();
     node()
-        .run(
-            context -> {
-              context.getBean("steleNodeMeters", MeterBinder.class).bindTo(registry);
-              StoreClient client = context.getBean(StoreClient.class);
-              client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
+        .run(context -> {
+          context.getBean("steleNodeMeters", MeterBinder.class).bindTo(registry);
+          StoreClient client = context.getBean(StoreClient.class);
+          client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
 
-              SteleNode node = context.getBean(SteleNode.class);
-              Thread thread = threadNamed("stele-supervisor-own");
-              thread
-                  .getUncaughtExceptionHandler()
-                  .uncaughtException(thread, new StackOverflowError());
-              await().atMost(TIMEOUT).until(() -> node.restarts() == 1);
+          SteleNode node = context.getBean(SteleNode.class);
+          Thread thread = threadNamed("stele-supervisor-own");
+          thread.getUncaughtExceptionHandler().uncaughtException(thread, new StackOverflowError());
+          await().atMost(TIMEOUT).until(() -> node.restarts() == 1);
 
-              assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();
-              HealthIndicator health =
-                  context.getBean("steleNodeHealthIndicator", HealthIndicator.class);
-              await().atMost(TIMEOUT).until(() -> health.health().getStatus().equals(Status.UP));
-              assertThat(registry.get("stele.embedded.restarts").functionCounter().count()).isOne();
-              // The meters move to the new node after the restart has been counted.
-              await()
-                  .atMost(TIMEOUT)
-                  .ignoreExceptions()
-                  .until(
-                      () ->
-                          registry
-                                  .get("stele.memory.limit.bytes")
-                                  .tag("pool", "clients")
-                                  .gauge()
-                                  .value()
-                              == 30 << 20);
-              last.set(node.server());
-            });
+          assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();
+          HealthIndicator health =
+              context.getBean("steleNodeHealthIndicator", HealthIndicator.class);
+          await().atMost(TIMEOUT).until(() -> health.health().getStatus().equals(Status.UP));
+          assertThat(registry.get("stele.embedded.restarts").functionCounter().count()).isOne();
+          // The meters move to the new node after the restart has been counted.
+          await()
+              .atMost(TIMEOUT)
+              .ignoreExceptions()
+              .until(() ->
+                  registry.get("stele.memory.limit.bytes").tag("pool", "clients").gauge().value()
+                      == 30 << 20);
+          last.set(node.server());
+        });
     assertThat(last.get().whenStopped().toCompletableFuture().getNow(null)).isEmpty();
   }
 
@@ -145,11 +137,10 @@ final class EmbeddedNodeIT {
         .withPropertyValues(
             "stele.embedded.nodes=" + absentPeers().replaceFirst(",c=.*", ""),
             "stele.embedded.secret=only-for-this-test")
-        .run(
-            context -> {
-              assertThat(output).contains("two voters, and tolerates no failure");
-              assertRefused(node(), "give this node its own stele.embedded.data-dir");
-            });
+        .run(context -> {
+          assertThat(output).contains("two voters, and tolerates no failure");
+          assertRefused(node(), "give this node its own stele.embedded.data-dir");
+        });
   }
 
   /** The mount point may be empty, or have the files of a start that came before the mount. */
@@ -169,31 +160,29 @@ final class EmbeddedNodeIT {
     Path volume = data.resolve("volume");
     node()
         .withPropertyValues("stele.embedded.data-dir=" + volume)
-        .run(
-            context -> {
-              StoreClient client = context.getBean(StoreClient.class);
-              client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
-              SteleNode node = context.getBean(SteleNode.class);
+        .run(context -> {
+          StoreClient client = context.getBean(StoreClient.class);
+          client.facts().put(Keys.desired("web"), DesiredState.replicas(3)).join();
+          SteleNode node = context.getBean(SteleNode.class);
 
-              Path away = Files.move(volume, data.resolve("away"));
-              if (startedBeforeMount) {
-                Files.move(mountPoint, volume);
-              }
-              await()
-                  .atMost(TIMEOUT)
-                  .until(
-                      () ->
-                          node.restarts() > 0
-                              || node.whyNotReady().orElse("").contains("has lost its data"));
-              assertThat(node.restarts()).isZero();
+          Path away = Files.move(volume, data.resolve("away"));
+          if (startedBeforeMount) {
+            Files.move(mountPoint, volume);
+          }
+          await()
+              .atMost(TIMEOUT)
+              .until(() ->
+                  node.restarts() > 0
+                      || node.whyNotReady().orElse("").contains("has lost its data"));
+          assertThat(node.restarts()).isZero();
 
-              if (startedBeforeMount) {
-                Files.move(volume, mountPoint);
-              }
-              Files.move(away, volume);
-              await().atMost(TIMEOUT).until(() -> node.whyNotReady().isEmpty());
-              assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();
-            });
+          if (startedBeforeMount) {
+            Files.move(volume, mountPoint);
+          }
+          Files.move(away, volume);
+          await().atMost(TIMEOUT).until(() -> node.whyNotReady().isEmpty());
+          assertThat(client.facts().get(Keys.desired("web")).join().fact()).isPresent();
+        });
   }
 
   @Test
@@ -202,17 +191,16 @@ final class EmbeddedNodeIT {
     Path volume = data.resolve("volume");
     node()
         .withPropertyValues("stele.embedded.data-dir=" + volume)
-        .run(
-            context -> {
-              SteleNode node = context.getBean(SteleNode.class);
-              Files.move(volume, data.resolve("away"));
-              await()
-                  .atMost(TIMEOUT)
-                  .until(() -> node.whyNotReady().orElse("").contains("has lost its data"));
+        .run(context -> {
+          SteleNode node = context.getBean(SteleNode.class);
+          Files.move(volume, data.resolve("away"));
+          await()
+              .atMost(TIMEOUT)
+              .until(() -> node.whyNotReady().orElse("").contains("has lost its data"));
 
-              Files.createDirectories(volume.resolve("set-aside-20270101T000000.000Z"));
-              await().atMost(TIMEOUT).until(() -> node.restarts() == 1);
-            });
+          Files.createDirectories(volume.resolve("set-aside-20270101T000000.000Z"));
+          await().atMost(TIMEOUT).until(() -> node.restarts() == 1);
+        });
   }
 
   @Test
@@ -224,11 +212,10 @@ final class EmbeddedNodeIT {
     for (String include :
         new String[] {"include=readinessState,steleNode", "include[0]=steleNode"}) {
       off.withPropertyValues("management.endpoint.health.group.readiness." + include)
-          .run(
-              context ->
-                  assertThat(context)
-                      .hasBean("steleNodeHealthIndicator")
-                      .doesNotHaveBean("steleHealthIndicator"));
+          .run(context ->
+              assertThat(context)
+                  .hasBean("steleNodeHealthIndicator")
+                  .doesNotHaveBean("steleHealthIndicator"));
     }
   }
 

@@ -85,11 +85,10 @@ final class ExampleCluster implements AutoCloseable {
           .pollDelay(Duration.ZERO)
           .atMost(TIMEOUT)
           .ignoreExceptions()
-          .until(
-              () ->
-                  get(leader, "machines/m" + machine + "/status")
-                      .body()
-                      .contains("\"image-" + machine + "\""));
+          .until(() ->
+              get(leader, "machines/m" + machine + "/status")
+                  .body()
+                  .contains("\"image-" + machine + "\""));
     }
     assertThat(get(leader, "actuator/metrics").body())
         .contains("stele.apply", "stele.embedded.ready");
@@ -220,13 +219,12 @@ final class ExampleCluster implements AutoCloseable {
     await()
         .atMost(TIMEOUT)
         .ignoreExceptionsInstanceOf(IOException.class)
-        .until(
-            () -> {
-              if (!processes[instance].isAlive()) {
-                throw new IllegalStateException(Files.readString(log(instance)));
-              }
-              return get(instance, "actuator/health/readiness").statusCode() == 200;
-            });
+        .until(() -> {
+          if (!processes[instance].isAlive()) {
+            throw new IllegalStateException(Files.readString(log(instance)));
+          }
+          return get(instance, "actuator/health/readiness").statusCode() == 200;
+        });
   }
 
   /** -1 during an election. */

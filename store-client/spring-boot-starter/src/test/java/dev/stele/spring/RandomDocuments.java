@@ -127,15 +127,13 @@ final class RandomDocuments {
 
   private String render(String format, Map<String, Object> section) {
     Map<String, Object> flat = new LinkedHashMap<>();
-    section.forEach(
-        (name, value) -> {
-          if (value instanceof List<?> list) {
-            IntStream.range(0, list.size())
-                .forEach(i -> flat.put(name + "[" + i + "]", list.get(i)));
-          } else {
-            flat.put(name, value);
-          }
-        });
+    section.forEach((name, value) -> {
+      if (value instanceof List<?> list) {
+        IntStream.range(0, list.size()).forEach(i -> flat.put(name + "[" + i + "]", list.get(i)));
+      } else {
+        flat.put(name, value);
+      }
+    });
     return switch (format) {
       case "properties" ->
           flat.entrySet().stream()

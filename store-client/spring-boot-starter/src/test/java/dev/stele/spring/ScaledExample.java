@@ -119,19 +119,17 @@ final class ScaledExample implements AutoCloseable {
   /** All pods are ready, and both jobs run. */
   private void awaitWork(String event) throws IOException {
     Instant begun = Instant.now();
-    pods.forEach(
-        (pod, process) ->
-            await("pod " + pod + " after " + event)
-                .atMost(TIMEOUT)
-                .pollInterval(Duration.ofSeconds(1))
-                .ignoreExceptionsInstanceOf(IOException.class)
-                .until(
-                    () -> {
-                      if (!process.isAlive()) {
-                        throw new IllegalStateException(Files.readString(log(pod)));
-                      }
-                      return get(pod, "actuator/health/readiness").statusCode() == 200;
-                    }));
+    pods.forEach((pod, process) ->
+        await("pod " + pod + " after " + event)
+            .atMost(TIMEOUT)
+            .pollInterval(Duration.ofSeconds(1))
+            .ignoreExceptionsInstanceOf(IOException.class)
+            .until(() -> {
+              if (!process.isAlive()) {
+                throw new IllegalStateException(Files.readString(log(pod)));
+              }
+              return get(pod, "actuator/health/readiness").statusCode() == 200;
+            }));
     Instant ready = Instant.now();
     for (JobRuns job : jobs) {
       await("jobs after " + event).atMost(TIMEOUT).until(() -> job.startedAfter(ready).size() > 1);
@@ -186,15 +184,14 @@ final class ScaledExample implements AutoCloseable {
     Map<String, String> variables = process.environment();
     variables.keySet().removeIf(name -> name.startsWith("STELE_"));
     manifestVariables()
-        .forEach(
-            (name, value) ->
-                variables.put(
-                    name,
-                    value
-                        .replace("$(POD_NAMESPACE)", "test")
-                        .replace(address(pod), machine == pod ? address(pod) : host(machine))
-                        .replace("/etc/machines", SECRET.toString())
-                        .replace("/var/lib/machines", volume(pod).toString())));
+        .forEach((name, value) ->
+            variables.put(
+                name,
+                value
+                    .replace("$(POD_NAMESPACE)", "test")
+                    .replace(address(pod), machine == pod ? address(pod) : host(machine))
+                    .replace("/etc/machines", SECRET.toString())
+                    .replace("/var/lib/machines", volume(pod).toString())));
     variables.put("HOSTNAME", name(pod));
     variables.put("STELE_EMBEDDED_SETTINGS_RAFT_MIN_FREE_SPACE", "0B");
     variables.put("STELE_EMBEDDED_SETTINGS_STORAGE_RESERVE", "0B");

@@ -192,10 +192,9 @@ final class SpringCloudVersionsIT {
     await()
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(500))
-        .failFast(
-            () -> {
-              assertThat(application.isAlive()).as(project.output()).isTrue();
-            })
+        .failFast(() -> {
+          assertThat(application.isAlive()).as(project.output()).isTrue();
+        })
         .untilAsserted(() -> assertThat(get(path)).as(project.output()).contains(text));
   }
 

@@ -24,11 +24,10 @@ final class StarterArchitectureTest {
       List<Path> sources = files.filter(Files::isRegularFile).toList();
       assertThat(sources)
           .isNotEmpty()
-          .allSatisfy(
-              file ->
-                  assertThat(Files.readAllLines(file))
-                      .as("%s", file)
-                      .noneMatch(PLAIN_FUTURE.asPredicate()));
+          .allSatisfy(file ->
+              assertThat(Files.readAllLines(file))
+                  .as("%s", file)
+                  .noneMatch(PLAIN_FUTURE.asPredicate()));
     }
   }
 }

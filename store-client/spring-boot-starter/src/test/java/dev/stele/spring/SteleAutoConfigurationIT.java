@@ -26,13 +26,12 @@ final class SteleAutoConfigurationIT {
   private void assertRefused(String property, String reason, String... values) {
     runner
         .withPropertyValues(values)
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContainingAll(property, reason)
-                    .hasMessageNotContaining("secret"));
+        .run(context ->
+            assertThat(context)
+                .getFailure()
+                .rootCause()
+                .hasMessageContainingAll(property, reason)
+                .hasMessageNotContaining("secret"));
   }
 
   @Test
@@ -82,31 +81,26 @@ final class SteleAutoConfigurationIT {
                 "io.micrometer.core",
                 "org.springframework.boot.actuate",
                 "org.springframework.boot.health"))
-        .run(
-            context ->
-                assertThat(context)
-                    .hasSingleBean(SteleLifecycle.class)
-                    .doesNotHaveBean("steleHealthIndicator")
-                    .doesNotHaveBean("steleMeters"));
+        .run(context ->
+            assertThat(context)
+                .hasSingleBean(SteleLifecycle.class)
+                .doesNotHaveBean("steleHealthIndicator")
+                .doesNotHaveBean("steleMeters"));
   }
 
   @Test
   void applicationStartsWithoutAClusterUnlessConfiguredToWait() {
     ApplicationContextRunner web = runner.withBean(WebController.class);
-    web.run(
-        context ->
-            assertThat(context.getBean(SteleLifecycle.class).controllers())
-                .containsOnlyKeys("web"));
+    web.run(context ->
+        assertThat(context.getBean(SteleLifecycle.class).controllers()).containsOnlyKeys("web"));
     web.withPropertyValues("stele.auto-startup=false")
         .run(context -> assertThat(context.getBean(SteleLifecycle.class).controllers()).isEmpty());
     web.withPropertyValues("stele.startup-timeout=100ms")
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .cause()
-                    .hasMessageContaining(
-                        "controller web was not ready within stele.startup-timeout"));
+        .run(context ->
+            assertThat(context)
+                .getFailure()
+                .cause()
+                .hasMessageContaining("controller web was not ready within stele.startup-timeout"));
   }
 
   @Test
@@ -114,12 +108,8 @@ final class SteleAutoConfigurationIT {
     runner
         .withBean("one", WebController.class)
         .withBean("other", WebController.class)
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContaining("both named 'web'"));
+        .run(context ->
+            assertThat(context).getFailure().rootCause().hasMessageContaining("both named 'web'"));
   }
 
   @Test

@@ -339,11 +339,10 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   public CompletableFuture<CallerName> whoAmI() {
     CompletableFuture<CallerName> hello = name(HelloMethods.HELLO);
     // Hello requires a role. Older nodes lack WhoAmI, so if that fails too, report Hello's error.
-    return hello.exceptionallyCompose(
-        refused ->
-            refused instanceof ForbiddenException
-                ? name(ClusterMethods.WHO_AM_I).exceptionallyCompose(again -> hello)
-                : hello);
+    return hello.exceptionallyCompose(refused ->
+        refused instanceof ForbiddenException
+            ? name(ClusterMethods.WHO_AM_I).exceptionallyCompose(again -> hello)
+            : hello);
   }
 
   @Override
@@ -369,13 +368,12 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
             header -> ListTenantsRequest.newBuilder().setHeader(header).build(),
             (header, answer) ->
                 answer.getTenantsList().stream()
-                    .map(
-                        it ->
-                            new TenantInfo(
-                                it.getName(),
-                                it.getEtcdPrefixesList(),
-                                it.getUsageMap(),
-                                it.getLimitsMap()))
+                    .map(it ->
+                        new TenantInfo(
+                            it.getName(),
+                            it.getEtcdPrefixesList(),
+                            it.getUsageMap(),
+                            it.getLimitsMap()))
                     .toList()));
   }
 

@@ -62,14 +62,13 @@ public record KindPolicy(
   public static KindPolicy of(FactKind<?> kind) {
     DerivedSchema schema =
         DerivedSchema.of(Objects.requireNonNull(kind, "kind"))
-            .orElseThrow(
-                () ->
-                    new IllegalArgumentException(
-                        "the kind "
-                            + kind
-                            + " has no Java type to derive a schema from; create it with"
-                            + " Kinds.json(name, type), or declare it with KindPolicy.json() or"
-                            + " KindPolicy.bytes()"));
+            .orElseThrow(() ->
+                new IllegalArgumentException(
+                    "the kind "
+                        + kind
+                        + " has no Java type to derive a schema from; create it with"
+                        + " Kinds.json(name, type), or declare it with KindPolicy.json() or"
+                        + " KindPolicy.bytes()"));
     return json().withJsonSchema(schema.text());
   }
 

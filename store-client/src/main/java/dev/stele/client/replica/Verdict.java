@@ -16,11 +16,10 @@ public record Verdict(Optional<String> refusal) {
 
   public Verdict {
     refusal =
-        refusal.map(
-            reason -> {
-              String said = reason.isBlank() ? "no reason given" : reason;
-              return said.substring(0, Math.min(said.length(), MAX_REASON));
-            });
+        refusal.map(reason -> {
+          String said = reason.isBlank() ? "no reason given" : reason;
+          return said.substring(0, Math.min(said.length(), MAX_REASON));
+        });
   }
 
   /** Accepts the state: the replica switches to it. */

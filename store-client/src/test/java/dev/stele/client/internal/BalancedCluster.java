@@ -324,15 +324,14 @@ final class BalancedCluster {
     }
 
     private void end(StatusRuntimeException status) {
-      process.execute(
-          () -> {
-            deliver();
-            if (!closed) {
-              closed = true;
-              Metadata trailers = status.getTrailers();
-              listener.onClose(status.getStatus(), trailers == null ? new Metadata() : trailers);
-            }
-          });
+      process.execute(() -> {
+        deliver();
+        if (!closed) {
+          closed = true;
+          Metadata trailers = status.getTrailers();
+          listener.onClose(status.getStatus(), trailers == null ? new Metadata() : trailers);
+        }
+      });
     }
 
     private void refuse(StatusRuntimeException status) {

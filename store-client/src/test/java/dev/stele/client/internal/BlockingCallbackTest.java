@@ -98,13 +98,12 @@ final class BlockingCallbackTest {
         client
             .facts()
             .put(WEB, THREE)
-            .whenComplete(
-                (fact, failure) -> {
-                  blocks.complete(!Thread.currentThread().equals(caller));
-                  if (blocks.join()) {
-                    block();
-                  }
-                });
+            .whenComplete((fact, failure) -> {
+              blocks.complete(!Thread.currentThread().equals(caller));
+              if (blocks.join()) {
+                block();
+              }
+            });
     return blocks.orTimeout(30, TimeUnit.SECONDS).join();
   }
 

@@ -109,11 +109,10 @@ final class CacheStartTest {
     Replica replica = replica();
     replica.awaitReady(Duration.ZERO);
     FutureTask<Long> read =
-        new FutureTask<>(
-            () -> {
-              replica.awaitReady(Duration.ofMinutes(1));
-              return replica.view().revision();
-            });
+        new FutureTask<>(() -> {
+          replica.awaitReady(Duration.ofMinutes(1));
+          return replica.view().revision();
+        });
     Thread reader = new Thread(read);
     cluster.time.advance(Duration.ofSeconds(1));
     reader.start();

@@ -84,11 +84,10 @@ final class CallbackIsolationTest {
       client
           .watch(Selector.all())
           .from(11)
-          .start(
-              batch -> {
-                blocked.complete(Thread.currentThread().getName());
-                end.join();
-              });
+          .start(batch -> {
+            blocked.complete(Thread.currentThread().getName());
+            end.join();
+          });
       await()
           .atMost(ENOUGH)
           .until(() -> node.watches.streams.stream().anyMatch(it -> !it.creates().isEmpty()));

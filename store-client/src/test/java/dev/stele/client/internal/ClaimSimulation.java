@@ -206,10 +206,9 @@ final class ClaimSimulation implements AutoCloseable {
     return !stream.gone
         && !stream.creates().isEmpty()
         && stream.requests.stream()
-            .noneMatch(
-                one ->
-                    one.hasCancel()
-                        && one.getCancel().getWatchId() == stream.lastCreate().getWatchId());
+            .noneMatch(one ->
+                one.hasCancel()
+                    && one.getCancel().getWatchId() == stream.lastCreate().getWatchId());
   }
 
   /** Begins what was asked for, if it has not begun. */

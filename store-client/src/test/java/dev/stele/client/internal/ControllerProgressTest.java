@@ -145,11 +145,10 @@ final class ControllerProgressTest {
         };
     draft("c")
         .owns(HAVE, "")
-        .start(
-            pass -> {
-              pass.put(FactKey.of(HAVE, pass.key().name()), "1");
-              return Next.done();
-            });
+        .start(pass -> {
+          pass.put(FactKey.of(HAVE, pass.key().name()), "1");
+          return Next.done();
+        });
     for (int i = 0; i < 10; i++) {
       store.write("want/" + i, "1");
       passSeconds(3);
@@ -166,11 +165,10 @@ final class ControllerProgressTest {
     Set<String> seen = new HashSet<>();
     draft("c")
         .wakes(LINK, "", link -> Set.of(link.body()))
-        .start(
-            pass -> {
-              seen.add(pass.key().name());
-              return Next.done();
-            });
+        .start(pass -> {
+          seen.add(pass.key().name());
+          return Next.done();
+        });
     passSeconds(3);
     seen.clear();
     for (int i = 0; i < versionsBefore; i++) {
@@ -205,11 +203,10 @@ final class ControllerProgressTest {
                   }
                   return Set.of();
                 })
-            .start(
-                pass -> {
-                  seen.add(pass.key().name());
-                  return Next.done();
-                });
+            .start(pass -> {
+              seen.add(pass.key().name());
+              return Next.done();
+            });
     passSeconds(5);
     assertThat(seen).as("a second scan would queue it again").containsExactly("a");
     assertThat(controller.status().problems()).isEmpty();
@@ -321,16 +318,15 @@ final class ControllerProgressTest {
     long endNanos = cluster.time.nanoTime() + TimeUnit.SECONDS.toNanos(6);
     List<Long> whileBusy = new ArrayList<>();
     draft("c")
-        .start(
-            pass -> {
-              if (cluster.time.nanoTime() - endNanos < 0) {
-                store.write("want/a", "after " + pass.view().revision());
-              } else if (whileBusy.isEmpty()) {
-                whileBusy.add(applied());
-              }
-              life.take(TimeUnit.MILLISECONDS.toNanos(300));
-              return Next.done();
-            });
+        .start(pass -> {
+          if (cluster.time.nanoTime() - endNanos < 0) {
+            store.write("want/a", "after " + pass.view().revision());
+          } else if (whileBusy.isEmpty()) {
+            whileBusy.add(applied());
+          }
+          life.take(TimeUnit.MILLISECONDS.toNanos(300));
+          return Next.done();
+        });
     passSeconds(2);
     long first = store.write("want/a", "1");
     passSeconds(5);
@@ -363,18 +359,17 @@ final class ControllerProgressTest {
     Controller controller =
         draft("c")
             .effects()
-            .start(
-                pass -> {
-                  if (pass.fact().isPresent()) {
-                    pass.once(
-                        "rent",
-                        id -> {
-                          runs.add(id);
-                          store.faults.outageUntilHealed();
-                        });
-                  }
-                  return Next.done();
-                });
+            .start(pass -> {
+              if (pass.fact().isPresent()) {
+                pass.once(
+                    "rent",
+                    id -> {
+                      runs.add(id);
+                      store.faults.outageUntilHealed();
+                    });
+              }
+              return Next.done();
+            });
     store.write("want/a", "1");
     passSeconds(25);
     assertThat(runs).hasSize(1);

@@ -241,11 +241,10 @@ final class ControllerSimulation implements AutoCloseable {
     }
     // A new term finds a deleted key in no other way once another writer has taken its last fact.
     Set<String> orphans = new TreeSet<>(robbed);
-    orphans.removeIf(
-        name ->
-            store.now().containsKey("want/" + name)
-                || !outside.containsKey(name)
-                || outside.get(name).value().isEmpty());
+    orphans.removeIf(name ->
+        store.now().containsKey("want/" + name)
+            || !outside.containsKey(name)
+            || outside.get(name).value().isEmpty());
     return orphans.isEmpty() ? null : orphans;
   }
 
@@ -376,12 +375,11 @@ final class ControllerSimulation implements AutoCloseable {
   private void begins(Instance process, String name, Pass<String> pass) {
     long token = pass.token();
     String lease = process.lease(name);
-    process.busy.forEach(
-        (other, its) -> {
-          if (process.lease(other).equals(lease) && its != token) {
-            violated("K4: term " + token + " begins while a pass of " + its + " runs");
-          }
-        });
+    process.busy.forEach((other, its) -> {
+      if (process.lease(other).equals(lease) && its != token) {
+        violated("K4: term " + token + " begins while a pass of " + its + " runs");
+      }
+    });
     terms += termsSeen.add(token) ? 1 : 0;
     if (process.busy.put(name, token) != null) {
       violated("K4: two passes of " + name);
@@ -677,10 +675,8 @@ final class ControllerSimulation implements AutoCloseable {
       ControllerStatus status = process.controller.status();
       boolean fine =
           status.problems().stream()
-              .allMatch(
-                  left ->
-                      left.step().contains("link/")
-                          || (!oneTtl && left.step().contains("the ttl")));
+              .allMatch(left ->
+                  left.step().contains("link/") || (!oneTtl && left.step().contains("the ttl")));
       if (!status.ready() || !fine || !process.workers.status().healthy()) {
         violated("K10: no recovery: " + status + ", " + process.workers.status());
       }
@@ -749,11 +745,10 @@ final class ControllerSimulation implements AutoCloseable {
 
   @Override
   public void close() {
-    processes.forEach(
-        process -> {
-          process.life.end();
-          process.client.close();
-        });
+    processes.forEach(process -> {
+      process.life.end();
+      process.client.close();
+    });
     cluster.close();
   }
 }

@@ -10,10 +10,9 @@ import io.grpc.SynchronizationContext;
  */
 final class FakeLoop implements TransportThread {
   private final SynchronizationContext context =
-      new SynchronizationContext(
-          (thread, fault) -> {
-            throw new AssertionError(fault);
-          });
+      new SynchronizationContext((thread, fault) -> {
+        throw new AssertionError(fault);
+      });
   private final FakeScheduler time;
 
   FakeLoop(FakeScheduler time) {

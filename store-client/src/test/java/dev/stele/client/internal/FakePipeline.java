@@ -63,10 +63,9 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
   final class Stream implements StreamObserver<CallBatch> {
     private final StreamObserver<AnswerBatch> answers;
     private final SynchronizationContext sender =
-        new SynchronizationContext(
-            (thread, fault) -> {
-              throw new AssertionError(fault);
-            });
+        new SynchronizationContext((thread, fault) -> {
+          throw new AssertionError(fault);
+        });
     private int unanswered;
     private boolean halfClosed;
     volatile boolean cancelled;
@@ -138,11 +137,10 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
 
     @Override
     public void onCompleted() {
-      sender.execute(
-          () -> {
-            halfClosed = true;
-            endIfAnswered();
-          });
+      sender.execute(() -> {
+        halfClosed = true;
+        endIfAnswered();
+      });
     }
 
     private void endIfAnswered() {
@@ -152,14 +150,13 @@ final class FakePipeline extends PipelineGrpc.PipelineImplBase {
     }
 
     private void send(ResponseHeader header, PipelineAnswer.Builder answer) {
-      sender.execute(
-          () -> {
-            if (!cancelled) {
-              answers.onNext(AnswerBatch.newBuilder().setHeader(header).addAnswers(answer).build());
-              unanswered--;
-              endIfAnswered();
-            }
-          });
+      sender.execute(() -> {
+        if (!cancelled) {
+          answers.onNext(AnswerBatch.newBuilder().setHeader(header).addAnswers(answer).build());
+          unanswered--;
+          endIfAnswered();
+        }
+      });
     }
 
     /** The answer to one call. */

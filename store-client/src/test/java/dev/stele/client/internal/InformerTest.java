@@ -126,11 +126,10 @@ final class InformerTest {
   @Test
   void aListenerThatHangsShowsInTheStatus() {
     try (Informer informer = listed()) {
-      informer.listen(
-          changes -> {
-            cluster.time.suspend(Duration.ofMinutes(1));
-            informer.status().trouble().ifPresent(reported::add);
-          });
+      informer.listen(changes -> {
+        cluster.time.suspend(Duration.ofMinutes(1));
+        informer.status().trouble().ifPresent(reported::add);
+      });
       assertThat(reported)
           .containsExactly("cannot notify listener 1: the call has not returned after 60 s");
       assertThat(informer.status().trouble()).isEmpty();
@@ -351,13 +350,12 @@ final class InformerTest {
   void changeIsRedeliveredAfterTheListenerThrows() {
     boolean[] broken = {true};
     try (Informer informer = listed()) {
-      informer.listen(
-          changes -> {
-            if (broken[0]) {
-              throw new IllegalStateException("no disk");
-            }
-            note(changes);
-          });
+      informer.listen(changes -> {
+        if (broken[0]) {
+          throw new IllegalStateException("no disk");
+        }
+        note(changes);
+      });
       a().events(false, put(11, "x/c"));
       broken[0] = false;
       cluster.time.advance(Duration.ofSeconds(1));

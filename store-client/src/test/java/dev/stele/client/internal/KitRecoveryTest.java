@@ -139,11 +139,10 @@ final class KitRecoveryTest {
     store.write("want/a", "1");
     Controller controller =
         draft()
-            .start(
-                pass -> {
-                  note(pass);
-                  return Next.in(Duration.ofMillis(200));
-                });
+            .start(pass -> {
+              note(pass);
+              return Next.in(Duration.ofMillis(200));
+            });
     passSeconds(2);
     controller.awaitReady(Duration.ZERO);
 
@@ -202,14 +201,13 @@ final class KitRecoveryTest {
         parts
             .workers("jobs")
             .ttl(TTL)
-            .start(
-                job -> {
-                  CompletableFuture<?> stop = SimulatedParts.stop(workers.get());
-                  for (int seconds : List.of(29, 7)) {
-                    life.takeInAnyCase(seconds * 1_000_000_000L);
-                    seen.add(store.pool.open() + (stop.isDone() ? " closed" : " closing"));
-                  }
-                }));
+            .start(job -> {
+              CompletableFuture<?> stop = SimulatedParts.stop(workers.get());
+              for (int seconds : List.of(29, 7)) {
+                life.takeInAnyCase(seconds * 1_000_000_000L);
+                seen.add(store.pool.open() + (stop.isDone() ? " closed" : " closing"));
+              }
+            }));
     passSeconds(2);
     assertThat(seen).hasSize(2).allMatch(state -> state.endsWith(" closing"));
     assertThat(seen.get(0)).contains("OWNED");
@@ -244,14 +242,13 @@ final class KitRecoveryTest {
   void aConflictWithoutARevisionIsRetriedOnAnIdleStore() {
     store.write("want/a", "1");
     draft()
-        .start(
-            pass -> {
-              note(pass);
-              if (seen.size() < 3) {
-                throw new CompareFailedException("no such fact", null, 0);
-              }
-              return Next.done();
-            });
+        .start(pass -> {
+          note(pass);
+          if (seen.size() < 3) {
+            throw new CompareFailedException("no such fact", null, 0);
+          }
+          return Next.done();
+        });
     passSeconds(3);
     assertThat(seen).hasSize(3);
   }
@@ -261,11 +258,10 @@ final class KitRecoveryTest {
     store.write("want/a", "1");
     Controller controller =
         draft()
-            .start(
-                pass -> {
-                  note(pass);
-                  throw new LimitExceededException(Reason.OVER_BUDGET, "slow", null, Duration.ZERO);
-                });
+            .start(pass -> {
+              note(pass);
+              throw new LimitExceededException(Reason.OVER_BUDGET, "slow", null, Duration.ZERO);
+            });
     passSeconds(10);
     assertThat(seen).hasSizeBetween(10, 20);
     assertThat(controller.status().failing().get(0).reason()).contains("slow");
@@ -275,13 +271,12 @@ final class KitRecoveryTest {
   void nothingIsRememberedOfDeletedKeys() {
     Controller controller =
         draft()
-            .start(
-                pass -> {
-                  threads.await(pass.facts().get(pass.key()));
-                  store.commitNothing();
-                  threads.await(pass.facts().get(pass.key()));
-                  return note(pass);
-                });
+            .start(pass -> {
+              threads.await(pass.facts().get(pass.key()));
+              store.commitNothing();
+              threads.await(pass.facts().get(pass.key()));
+              return note(pass);
+            });
     for (int i = 0; i < 5; i++) {
       store.write("want/" + i, "1");
       passSeconds(1);
@@ -357,11 +352,10 @@ final class KitRecoveryTest {
     Workers workers =
         parts
             .workers("jobs")
-            .start(
-                job -> {
-                  seen.add(job.item());
-                  store.faults.outageUntilHealed();
-                });
+            .start(job -> {
+              seen.add(job.item());
+              store.faults.outageUntilHealed();
+            });
     passSeconds(20);
     assertThat(workers.status().problems()).extracting(Problem::step).contains("retire item 1");
     store.faults.heal();
@@ -400,12 +394,11 @@ final class KitRecoveryTest {
   @Test
   void aListenerThatThrowsShowsInTheInformersStatus() {
     try (Informer informer = client.informer().select(WANT, "").start()) {
-      informer.listen(
-          changes -> {
-            if (seen.isEmpty()) {
-              Misbehavior.fail(random);
-            }
-          });
+      informer.listen(changes -> {
+        if (seen.isEmpty()) {
+          Misbehavior.fail(random);
+        }
+      });
       passSeconds(2);
       assertThat(informer.status().trouble().orElseThrow()).contains("cannot notify listener 1");
       seen.add("fixed");
@@ -424,11 +417,10 @@ final class KitRecoveryTest {
     Controller controller =
         draft()
             .wakes(PART, "", part -> Set.of("a"))
-            .start(
-                pass -> {
-                  pass.view().list(PART, pass.key().name() + "/");
-                  return note(pass);
-                });
+            .start(pass -> {
+              pass.view().list(PART, pass.key().name() + "/");
+              return note(pass);
+            });
     passSeconds(3);
     seen.clear();
     store.write("link/a/1", "[]");
@@ -492,13 +484,12 @@ final class KitRecoveryTest {
     Controller controller =
         draft()
             .effects()
-            .start(
-                pass -> {
-                  if (pass.fact().isPresent()) {
-                    pass.once("bill", repeatable ? Effect.repeatable(failing) : failing);
-                  }
-                  return Next.done();
-                });
+            .start(pass -> {
+              if (pass.fact().isPresent()) {
+                pass.once("bill", repeatable ? Effect.repeatable(failing) : failing);
+              }
+              return Next.done();
+            });
     passSeconds(10);
     assertThat(Set.copyOf(seen)).hasSize(1);
     assertThat(seen.size() > 1).isEqualTo(repeatable);

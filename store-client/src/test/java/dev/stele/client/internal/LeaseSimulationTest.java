@@ -98,11 +98,10 @@ final class LeaseSimulationTest {
 
   private static boolean findsOut(double ttlShare, double ppm) {
     return LongStream.rangeClosed(1, SEEDS)
-        .anyMatch(
-            seed -> {
-              LeaseSimulation simulation = new LeaseSimulation(seed, ttlShare, ppm);
-              simulation.run();
-              return !simulation.violations().isEmpty();
-            });
+        .anyMatch(seed -> {
+          LeaseSimulation simulation = new LeaseSimulation(seed, ttlShare, ppm);
+          simulation.run();
+          return !simulation.violations().isEmpty();
+        });
   }
 }

@@ -164,10 +164,9 @@ final class LeaseTest {
     cluster.a.leases.renews = true;
     cluster.time.advance(Duration.ofSeconds(2));
     await()
-        .untilAsserted(
-            () ->
-                assertThat(states)
-                    .containsExactly(LeaseState.HELD, LeaseState.IN_DOUBT, LeaseState.HELD));
+        .untilAsserted(() ->
+            assertThat(states)
+                .containsExactly(LeaseState.HELD, LeaseState.IN_DOUBT, LeaseState.HELD));
   }
 
   @Tag("integration")
@@ -176,11 +175,10 @@ final class LeaseTest {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     List<LeaseStatus> seen = new CopyOnWriteArrayList<>();
-    lease.addListener(
-        (which, status) -> {
-          seen.add(status);
-          throw new IllegalStateException("a listener's own fault");
-        });
+    lease.addListener((which, status) -> {
+      seen.add(status);
+      throw new IllegalStateException("a listener's own fault");
+    });
     await().until(() -> seen.size() == 1);
     cluster.time.advance(Duration.ofSeconds(10));
     await().until(() -> seen.get(seen.size() - 1).state() == LeaseState.LOST);
@@ -215,16 +213,15 @@ final class LeaseTest {
     CountDownLatch begun = new CountDownLatch(1);
     CountDownLatch interrupted = new CountDownLatch(1);
     CompletableFuture<Object> task =
-        lease.run(
-            () -> {
-              begun.countDown();
-              try {
-                return neverEnds();
-              } catch (InterruptedException e) {
-                interrupted.countDown();
-                throw e;
-              }
-            });
+        lease.run(() -> {
+          begun.countDown();
+          try {
+            return neverEnds();
+          } catch (InterruptedException e) {
+            interrupted.countDown();
+            throw e;
+          }
+        });
     begun.await();
     cluster.time.advance(Duration.ofSeconds(10));
     interrupted.await();
@@ -241,20 +238,19 @@ final class LeaseTest {
     CountDownLatch tidied = new CountDownLatch(1);
     AtomicBoolean runs = new AtomicBoolean();
     CompletableFuture<Object> term =
-        lease.run(
-            () -> {
-              runs.set(true);
-              begun.countDown();
-              try {
-                return neverEnds();
-              } catch (InterruptedException e) {
-                interrupted.countDown();
-                tidied.await();
-                throw e;
-              } finally {
-                runs.set(false);
-              }
-            });
+        lease.run(() -> {
+          runs.set(true);
+          begun.countDown();
+          try {
+            return neverEnds();
+          } catch (InterruptedException e) {
+            interrupted.countDown();
+            tidied.await();
+            throw e;
+          } finally {
+            runs.set(false);
+          }
+        });
     CompletableFuture<Boolean> besideIt = term.handle((result, failure) -> runs.get());
     begun.await();
     lease.release().join();
@@ -276,10 +272,9 @@ final class LeaseTest {
     LeaseHandle lease = held(cluster.client("a:1"));
     assertThat(lease.run(() -> 7).join()).isEqualTo(7);
     CompletableFuture<Object> failed =
-        lease.run(
-            () -> {
-              throw new IllegalStateException("its own");
-            });
+        lease.run(() -> {
+          throw new IllegalStateException("its own");
+        });
     assertThatThrownBy(failed::join).hasRootCauseMessage("its own");
   }
 

@@ -111,13 +111,12 @@ final class LiveConfigTest {
     Set<Integer> taken = new HashSet<>();
     try (LiveConfig<Integer> config =
         draft()
-            .onChange(
-                port -> {
-                  applied.add(port);
-                  if (taken.contains(port)) {
-                    throw new AssertionError("port " + port + " is taken");
-                  }
-                })
+            .onChange(port -> {
+              applied.add(port);
+              if (taken.contains(port)) {
+                throw new AssertionError("port " + port + " is taken");
+              }
+            })
             .start()) {
       a().begins().page(10, true, fact(10, KEY, port("80")));
       taken.addAll(Set.of(80, 81));
@@ -356,11 +355,10 @@ final class LiveConfigTest {
     List<String> troubles = new ArrayList<>();
     config.add(
         draft()
-            .onChange(
-                port -> {
-                  cluster.time.suspend(Duration.ofMinutes(1));
-                  config.get(0).status().trouble().ifPresent(troubles::add);
-                })
+            .onChange(port -> {
+              cluster.time.suspend(Duration.ofMinutes(1));
+              config.get(0).status().trouble().ifPresent(troubles::add);
+            })
             .start());
     a().begins().page(10, true, fact(10, KEY, port("80")));
     assertThat(troubles).singleElement().asString().contains("has not returned after 60 s");

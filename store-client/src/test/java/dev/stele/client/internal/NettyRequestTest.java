@@ -289,21 +289,17 @@ final class NettyRequestTest {
       await()
           .atMost(MAX_WAIT)
           .ignoreExceptionsInstanceOf(CompletionException.class)
-          .until(
-              () -> {
-                node.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
-                other.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
-                client.facts().put(WEB, THREE).join();
-                return threads().contains(SystemScheduler.THREAD);
-              });
+          .until(() -> {
+            node.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
+            other.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
+            client.facts().put(WEB, THREE).join();
+            return threads().contains(SystemScheduler.THREAD);
+          });
       assertThat(threads()).anyMatch(name -> name.startsWith(DefaultStoreClient.CALL_THREAD));
     }
     await()
-        .untilAsserted(
-            () ->
-                assertThat(threads())
-                    .filteredOn(name -> name.startsWith("stele-client"))
-                    .isEmpty());
+        .untilAsserted(() ->
+            assertThat(threads()).filteredOn(name -> name.startsWith("stele-client")).isEmpty());
     stop();
     // gRPC ends the threads that clients share a moment after the last of them is closed.
     await()
@@ -324,11 +320,10 @@ final class NettyRequestTest {
     await()
         .atMost(MAX_WAIT)
         .ignoreExceptionsInstanceOf(CompletionException.class)
-        .until(
-            () -> {
-              client.facts().put(WEB, THREE).join();
-              return to.pipeline.calls() > 0;
-            });
+        .until(() -> {
+          client.facts().put(WEB, THREE).join();
+          return to.pipeline.calls() > 0;
+        });
   }
 
   /** Whatever it is asked from now on, it does not answer. */

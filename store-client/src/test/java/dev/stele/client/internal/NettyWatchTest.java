@@ -63,11 +63,10 @@ final class NettyWatchTest {
       assertThat(threads.get(0)).startsWith("stele-client-watch-");
     }
     await()
-        .untilAsserted(
-            () ->
-                assertThat(Thread.getAllStackTraces().keySet())
-                    .filteredOn(thread -> !others.contains(thread))
-                    .noneMatch(thread -> thread.getName().startsWith("stele-client-watch-")));
+        .untilAsserted(() ->
+            assertThat(Thread.getAllStackTraces().keySet())
+                .filteredOn(thread -> !others.contains(thread))
+                .noneMatch(thread -> thread.getName().startsWith("stele-client-watch-")));
   }
 
   @Test

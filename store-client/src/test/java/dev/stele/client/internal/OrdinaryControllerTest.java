@@ -130,11 +130,10 @@ final class OrdinaryControllerTest {
     apps()
         .children(INSTANCE)
         .children(STATUS)
-        .start(
-            pass -> {
-              seen.add(pass.key().name());
-              return Next.done();
-            });
+        .start(pass -> {
+          seen.add(pass.key().name());
+          return Next.done();
+        });
     write("job/after", "1");
     write("job/before", null);
     assertThat(seen).isEmpty();
@@ -183,11 +182,10 @@ final class OrdinaryControllerTest {
   void requestsThroughOneFactAreNotSlowed(String inbox) {
     apps()
         .owns(STATUS, "")
-        .start(
-            pass -> {
-              pass.delete(Keys.raw(inbox));
-              return Next.done();
-            });
+        .start(pass -> {
+          pass.delete(Keys.raw(inbox));
+          return Next.done();
+        });
     advanceSeconds(2);
     for (int i = 0; i < 30; i++) {
       store.write(inbox, inbox.startsWith("app/") ? "request" : "request " + i);
@@ -201,13 +199,12 @@ final class OrdinaryControllerTest {
     Controller controller =
         apps()
             .effects()
-            .start(
-                pass -> {
-                  for (String user : List.of("alice", "bob")) {
-                    pass.oncePerValue("invite", user, id -> seen.add(user));
-                  }
-                  return Next.done();
-                });
+            .start(pass -> {
+              for (String user : List.of("alice", "bob")) {
+                pass.oncePerValue("invite", user, id -> seen.add(user));
+              }
+              return Next.done();
+            });
     write("app/web", "1");
     advanceSeconds(30);
     assertThat(seen).containsExactly("alice");
@@ -222,15 +219,14 @@ final class OrdinaryControllerTest {
         parts
             .controller("agent")
             .of(INSTANCE, "")
-            .start(
-                pass -> {
-                  if (deletes) {
-                    pass.delete(pass.key());
-                  } else {
-                    pass.put(pass.key(), "running");
-                  }
-                  return Next.done();
-                });
+            .start(pass -> {
+              if (deletes) {
+                pass.delete(pass.key());
+              } else {
+                pass.put(pass.key(), "running");
+              }
+              return Next.done();
+            });
     write("app/web", "1");
     long revision = store.revision();
     advanceSeconds(20);
@@ -248,18 +244,17 @@ final class OrdinaryControllerTest {
   void aRollingUpdateOfOneChildPerReconciliationIsNotDelayed() {
     apps()
         .children(INSTANCE)
-        .start(
-            pass -> {
-              String image = pass.fact().orElseThrow().body();
-              Map<String, String> children = new TreeMap<>(pass.children(INSTANCE));
-              IntStream.range(0, 40).forEach(i -> children.putIfAbsent("" + i, image));
-              children.entrySet().stream()
-                  .filter(child -> !child.getValue().equals(image))
-                  .findFirst()
-                  .ifPresent(child -> child.setValue(image));
-              pass.setChildren(INSTANCE, children);
-              return Next.done();
-            });
+        .start(pass -> {
+          String image = pass.fact().orElseThrow().body();
+          Map<String, String> children = new TreeMap<>(pass.children(INSTANCE));
+          IntStream.range(0, 40).forEach(i -> children.putIfAbsent("" + i, image));
+          children.entrySet().stream()
+              .filter(child -> !child.getValue().equals(image))
+              .findFirst()
+              .ifPresent(child -> child.setValue(image));
+          pass.setChildren(INSTANCE, children);
+          return Next.done();
+        });
     write("app/web", "v1");
     write("app/web", "v2");
     advanceSeconds(2);
@@ -275,18 +270,17 @@ final class OrdinaryControllerTest {
         apps()
             .effects()
             .owns(STATUS, "")
-            .start(
-                pass -> {
-                  FactKey<String> status = FactKey.of(STATUS, "web");
-                  if (pass.fact().isPresent()) {
-                    String action = "rent-" + pass.fact().get().body();
-                    pass.put(status, pass.oncePerFact(action, id -> seen.add("rent")));
-                  } else if (!failing) {
-                    seen.add("release");
-                    pass.delete(status);
-                  }
-                  return Next.after(Duration.ofSeconds(1));
-                });
+            .start(pass -> {
+              FactKey<String> status = FactKey.of(STATUS, "web");
+              if (pass.fact().isPresent()) {
+                String action = "rent-" + pass.fact().get().body();
+                pass.put(status, pass.oncePerFact(action, id -> seen.add("rent")));
+              } else if (!failing) {
+                seen.add("release");
+                pass.delete(status);
+              }
+              return Next.after(Duration.ofSeconds(1));
+            });
     write("app/web", "east");
     failing = true;
     store.write("app/web", (String) null);
@@ -301,13 +295,12 @@ final class OrdinaryControllerTest {
   void aLateDeleteOfTheOwnerRecordDoesNotOrphanNewerChildren() {
     apps()
         .children(INSTANCE)
-        .start(
-            pass -> {
-              if (failing) {
-                throw new IOException("the machine cannot be stopped");
-              }
-              return oneInstance(pass);
-            });
+        .start(pass -> {
+          if (failing) {
+            throw new IOException("the machine cannot be stopped");
+          }
+          return oneInstance(pass);
+        });
     write("app/web", "1");
     store.holdsDeletesOf = "control/children/web/instance";
     write("app/web", null);
@@ -330,14 +323,13 @@ final class OrdinaryControllerTest {
     failing = true;
     apps()
         .children(INSTANCE)
-        .start(
-            pass -> {
-              if (pass.fact().isEmpty() && failing) {
-                seen.addAll(pass.children(INSTANCE).keySet());
-                throw new IOException("the machine cannot be stopped");
-              }
-              return oneInstance(pass);
-            });
+        .start(pass -> {
+          if (pass.fact().isEmpty() && failing) {
+            seen.addAll(pass.children(INSTANCE).keySet());
+            throw new IOException("the machine cannot be stopped");
+          }
+          return oneInstance(pass);
+        });
     write("app/web", "1");
     write("app/web", null);
     assertThat(seen).containsOnly("0").hasSizeGreaterThan(1);
@@ -352,11 +344,10 @@ final class OrdinaryControllerTest {
     Controller controller =
         apps()
             .children(INSTANCE)
-            .start(
-                pass -> {
-                  pass.setChildren(INSTANCE, Map.of("0", "", "web/1", ""));
-                  return Next.done();
-                });
+            .start(pass -> {
+              pass.setChildren(INSTANCE, Map.of("0", "", "web/1", ""));
+              return Next.done();
+            });
     write("app/web", "1");
     advanceSeconds(30);
     assertThat(keys("instance/")).isEmpty();
@@ -379,13 +370,12 @@ final class OrdinaryControllerTest {
     ControllerBuilder<String> builder = apps().owns(INSTANCE, "");
     Controller controller =
         (mapped ? builder.wakes(INSTANCE, "", child -> Set.of("web")) : builder)
-            .start(
-                pass -> {
-                  if (pass.fact().isPresent()) {
-                    pass.put(FactKey.of(INSTANCE, "web/0"), "1");
-                  }
-                  return Next.done();
-                });
+            .start(pass -> {
+              if (pass.fact().isPresent()) {
+                pass.put(FactKey.of(INSTANCE, "web/0"), "1");
+              }
+              return Next.done();
+            });
     write("app/web", "1");
     assertThat(controller.status().problems())
         .hasSize(mapped ? 0 : 1)
@@ -399,11 +389,10 @@ final class OrdinaryControllerTest {
     store.write("app/b", "y");
     apps()
         .index(byBody)
-        .start(
-            pass -> {
-              pass.view().by(byBody, "y").forEach(app -> seen.add(app.key().name()));
-              return Next.done();
-            });
+        .start(pass -> {
+          pass.view().by(byBody, "y").forEach(app -> seen.add(app.key().name()));
+          return Next.done();
+        });
     advanceSeconds(2);
     assertThat(seen).containsOnly("b");
   }
@@ -414,26 +403,24 @@ final class OrdinaryControllerTest {
     FactKey<String> status = FactKey.of(STATUS, "web");
     apps()
         .wakes(STATUS, "", fact -> Set.of(fact.key().name()))
-        .start(
-            pass -> {
-              String text = "attempt " + ++passes;
-              switch (way) {
-                case "client" -> life.await(client.facts().put(status, text));
-                case "update" -> life.await(pass.facts().update(status, old -> text));
-                case "txn" ->
-                    life.await(pass.facts().txn().then(Operation.put(status, text)).commit());
-                case "unawaited" -> {
-                  var unused = client.facts().put(status, text, Expect.anything());
-                }
-                default -> {
-                  pass.put(status, text);
-                  if (way.equals("toggle")) {
-                    pass.delete(status);
-                  }
-                }
+        .start(pass -> {
+          String text = "attempt " + ++passes;
+          switch (way) {
+            case "client" -> life.await(client.facts().put(status, text));
+            case "update" -> life.await(pass.facts().update(status, old -> text));
+            case "txn" -> life.await(pass.facts().txn().then(Operation.put(status, text)).commit());
+            case "unawaited" -> {
+              var unused = client.facts().put(status, text, Expect.anything());
+            }
+            default -> {
+              pass.put(status, text);
+              if (way.equals("toggle")) {
+                pass.delete(status);
               }
-              throw new IOException("the cloud is down");
-            });
+            }
+          }
+          throw new IOException("the cloud is down");
+        });
     write("app/web", "1");
     advanceSeconds(13);
     assertThat(passes).isBetween(8, 9);
@@ -446,13 +433,12 @@ final class OrdinaryControllerTest {
   void aShortStateMachineIsNotDelayedAndALongOneFinishes() {
     Controller controller =
         apps()
-            .start(
-                pass -> {
-                  int left = Integer.parseInt(pass.fact().orElseThrow().body());
-                  seen.add("step");
-                  pass.put(pass.key(), Integer.toString(Math.max(0, left - 1)));
-                  return Next.done();
-                });
+            .start(pass -> {
+              int left = Integer.parseInt(pass.fact().orElseThrow().body());
+              seen.add("step");
+              pass.put(pass.key(), Integer.toString(Math.max(0, left - 1)));
+              return Next.done();
+            });
     write("app/web", "0");
     for (int i = 0; i < 3; i++) {
       seen.clear();
@@ -477,11 +463,10 @@ final class OrdinaryControllerTest {
         apps()
             .named("w")
             .filter(APP, (old, now) -> old.body().charAt(0) != now.body().charAt(0))
-            .start(
-                pass -> {
-                  seen.add(pass.fact().map(fact -> fact.body()).orElse("deleted"));
-                  return Next.done();
-                });
+            .start(pass -> {
+              seen.add(pass.fact().map(fact -> fact.body()).orElse("deleted"));
+              return Next.done();
+            });
     for (String body : List.of("a1", "a2", "b2", "b3")) {
       write("app/web", body);
     }
@@ -513,11 +498,10 @@ final class OrdinaryControllerTest {
                   }
                   return Set.of(job.body());
                 })
-            .start(
-                pass -> {
-                  seen.add(pass.key().name());
-                  return Next.done();
-                });
+            .start(pass -> {
+              seen.add(pass.key().name());
+              return Next.done();
+            });
     write("job/1", deleted ? "web" : "other");
     seen.clear();
     failing = true;
@@ -534,12 +518,11 @@ final class OrdinaryControllerTest {
     apps()
         .effects()
         .wakes(JOB, "", job -> Set.of("web"))
-        .start(
-            pass -> {
-              String image = pass.view().get(FactKey.of(JOB, "image")).orElseThrow().body();
-              pass.oncePerValue("deploy", image, seen::add);
-              return Next.done();
-            });
+        .start(pass -> {
+          String image = pass.view().get(FactKey.of(JOB, "image")).orElseThrow().body();
+          pass.oncePerValue("deploy", image, seen::add);
+          return Next.done();
+        });
     store.write("app/web", "1");
     for (String image : List.of("a", "a", "b", "a", "b")) {
       write("job/image", image);
@@ -557,11 +540,10 @@ final class OrdinaryControllerTest {
     store.write("app/web", "2");
     apps()
         .effects()
-        .start(
-            pass -> {
-              seen.add(pass.oncePerFact("rent", id -> seen.add("rented")));
-              return Next.done();
-            });
+        .start(pass -> {
+          seen.add(pass.oncePerFact("rent", id -> seen.add("rented")));
+          return Next.done();
+        });
     advanceSeconds(2);
     assertThat(seen).containsOnly("machine-1");
   }

@@ -70,12 +70,11 @@ final class PipelineTest {
         client
             .facts()
             .get(WEB)
-            .thenRun(
-                () -> {
-                  for (int i = 0; i < 10; i++) {
-                    writes.add(client.facts().put(WEB, THREE));
-                  }
-                });
+            .thenRun(() -> {
+              for (int i = 0; i < 10; i++) {
+                writes.add(client.facts().put(WEB, THREE));
+              }
+            });
     assertThat(done).isNotDone();
     cluster.time.advance(Duration.ofSeconds(1));
 
@@ -86,12 +85,11 @@ final class PipelineTest {
         .isEqualTo(
             RequestHeader.newBuilder().setClusterId(FakeCluster.CLUSTER).setEpoch(1).build());
     assertThat(last.getCallsList())
-        .allSatisfy(
-            call -> {
-              assertThat(call.getPut().getHeader().hasSession()).isTrue();
-              assertThat(call.getPut().getHeader().getClusterId()).isEmpty();
-              assertThat(call.getPut().getHeader().getEpoch()).isZero();
-            });
+        .allSatisfy(call -> {
+          assertThat(call.getPut().getHeader().hasSession()).isTrue();
+          assertThat(call.getPut().getHeader().getClusterId()).isEmpty();
+          assertThat(call.getPut().getHeader().getEpoch()).isZero();
+        });
   }
 
   @Test

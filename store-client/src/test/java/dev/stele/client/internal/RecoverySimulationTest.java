@@ -240,12 +240,11 @@ final class RecoverySimulationTest {
       long sentNanos = time.nanoTime();
       var unused =
           recovering(client.facts().put(Keys.raw("x/a"), new byte[1]))
-              .thenRun(
-                  () -> {
-                    if (sentNanos >= faultNanos) {
-                      firstWriteNanos = Math.min(firstWriteNanos, time.nanoTime());
-                    }
-                  });
+              .thenRun(() -> {
+                if (sentNanos >= faultNanos) {
+                  firstWriteNanos = Math.min(firstWriteNanos, time.nanoTime());
+                }
+              });
       holders.forEach(Holder::keep);
       for (int i = 0; i < watches.length; i++) {
         if (watches[i] == null || watches[i].state() == WatchState.FAILED) {
@@ -258,22 +257,20 @@ final class RecoverySimulationTest {
       return client
           .watch(Selector.all())
           .progressEvery(Duration.ofSeconds(1))
-          .start(
-              batch -> {
-                if (blocks && blockedUntilNanos > time.nanoTime()) {
-                  time.pass(blockedUntilNanos - time.nanoTime());
-                }
-              });
+          .start(batch -> {
+            if (blocks && blockedUntilNanos > time.nanoTime()) {
+              time.pass(blockedUntilNanos - time.nanoTime());
+            }
+          });
     }
 
     /** Each caller that sees the restore forgets the epoch, some of them late. */
     private <T> CompletableFuture<T> recovering(CompletableFuture<T> request) {
-      return request.whenComplete(
-          (result, failure) -> {
-            if (failure instanceof WrongEpochException) {
-              machine.schedule(random.nextInt(4_000) * SECOND / 1_000, client::forgetEpoch);
-            }
-          });
+      return request.whenComplete((result, failure) -> {
+        if (failure instanceof WrongEpochException) {
+          machine.schedule(random.nextInt(4_000) * SECOND / 1_000, client::forgetEpoch);
+        }
+      });
     }
 
     /** Holds one lease, and acquires it again when it is lost. */

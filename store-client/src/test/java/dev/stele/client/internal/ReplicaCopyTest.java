@@ -72,11 +72,10 @@ final class ReplicaCopyTest {
     List<Replica> open = new ArrayList<>();
     ReplicaBuilder draft =
         draft()
-            .validator(
-                view -> {
-                  open.forEach(Replica::close);
-                  return Verdict.accept();
-                });
+            .validator(view -> {
+              open.forEach(Replica::close);
+              return Verdict.accept();
+            });
     Replica replica = draft.start();
     a().begins().page(10, true, fact(2, "desired/a"));
     open.add(replica);

@@ -175,9 +175,8 @@ final class ReplicaFilesTest {
     published.publish(20, "desired/bad");
     ReplicaBuilder draft =
         withPlace()
-            .validator(
-                view ->
-                    names(view).contains("bad") ? Verdict.refuse("bad is bad") : Verdict.accept());
+            .validator(view ->
+                names(view).contains("bad") ? Verdict.refuse("bad is bad") : Verdict.accept());
     try (Replica replica = draft.start()) {
       assertThat(names(replica)).containsExactly("old");
       assertThat(replica.status().passedOver().toString()).contains("bad is bad");
@@ -224,13 +223,12 @@ final class ReplicaFilesTest {
     List<List<String>> seen = new ArrayList<>();
     ReplicaBuilder draft =
         withCopy()
-            .validator(
-                view -> {
-                  seen.add(names(view));
-                  return view.size() < seen.get(0).size() / 2
-                      ? Verdict.refuse("lost half")
-                      : Verdict.accept();
-                });
+            .validator(view -> {
+              seen.add(names(view));
+              return view.size() < seen.get(0).size() / 2
+                  ? Verdict.refuse("lost half")
+                  : Verdict.accept();
+            });
     try (Replica replica = draft.start()) {
       a().begins().events(false, delete(11, "desired/a")).events(false, delete(12, "desired/b"));
       assertThat(seen).containsExactly(List.of("a", "b"), List.of("b"), List.of());
@@ -421,13 +419,12 @@ final class ReplicaFilesTest {
     cluster.time.wallClockGoesOn(Duration.ofHours(1));
     AtomicInteger calls = new AtomicInteger();
     SnapshotPlace failing =
-        published.place(
-            () -> {
-              int call = calls.getAndIncrement();
-              if (call >= first && call < first + length) {
-                throw new IOException("outage");
-              }
-            });
+        published.place(() -> {
+          int call = calls.getAndIncrement();
+          if (call >= first && call < first + length) {
+            throw new IOException("outage");
+          }
+        });
     try (Replica replica = withCopy().place(failing).start()) {
       assertThat(replica.status().passedOver()).isNotEmpty();
       cluster.time.advance(Duration.ofMinutes(3));
@@ -444,15 +441,14 @@ final class ReplicaFilesTest {
     published.publish(20, "desired/old");
     AtomicInteger calls = new AtomicInteger();
     SnapshotPlace late =
-        published.place(
-            () -> {
-              int call = calls.getAndIncrement();
-              if (call < 2) {
-                throw new IOException("outage");
-              } else if (call == 2) {
-                a().begins().page(40, true, fact(35, "desired/new"));
-              }
-            });
+        published.place(() -> {
+          int call = calls.getAndIncrement();
+          if (call < 2) {
+            throw new IOException("outage");
+          } else if (call == 2) {
+            a().begins().page(40, true, fact(35, "desired/new"));
+          }
+        });
     try (Replica replica = withCopy().place(late).start()) {
       cluster.time.advance(Duration.ofSeconds(10));
       assertThat(names(replica)).containsExactly("new");

@@ -167,9 +167,8 @@ final class ReplicaSimulation implements AutoCloseable {
     Map<String, String> stood = new TreeMap<>();
     history
         .state(view.revision())
-        .forEach(
-            (key, fact) ->
-                stood.put(key, fact.getBody().toStringUtf8() + "@" + fact.getModRevision()));
+        .forEach((key, fact) ->
+            stood.put(key, fact.getBody().toStringUtf8() + "@" + fact.getModRevision()));
     if (!read.equals(stood)) {
       violations.add("at " + view.revision() + " stood " + stood + " and not " + read);
     }

@@ -172,9 +172,8 @@ final class ReplicaTest {
     ReplicaBuilder draft =
         draft()
             .name("edge-7")
-            .validator(
-                view ->
-                    names(view).contains("bad") ? Verdict.refuse("bad is bad") : Verdict.accept());
+            .validator(view ->
+                names(view).contains("bad") ? Verdict.refuse("bad is bad") : Verdict.accept());
     try (Replica replica = listed(draft)) {
       a().events(false, put(11, "desired/bad"));
       assertThat(names(replica.view())).containsExactly("a", "b");
@@ -231,10 +230,9 @@ final class ReplicaTest {
   void aValidatorThatThrowsRefuses() {
     ReplicaBuilder draft =
         draft()
-            .validator(
-                view -> {
-                  throw new IllegalStateException("no parser");
-                });
+            .validator(view -> {
+              throw new IllegalStateException("no parser");
+            });
     try (Replica replica = listed(draft)) {
       assertThatThrownBy(() -> replica.awaitReady(Duration.ZERO))
           .isInstanceOf(UnavailableException.class)
@@ -247,13 +245,12 @@ final class ReplicaTest {
     boolean[] broken = {false};
     ReplicaBuilder draft =
         draft()
-            .validator(
-                view -> {
-                  if (broken[0]) {
-                    throw new StackOverflowError();
-                  }
-                  return Verdict.accept();
-                });
+            .validator(view -> {
+              if (broken[0]) {
+                throw new StackOverflowError();
+              }
+              return Verdict.accept();
+            });
     try (Replica replica = listed(draft)) {
       broken[0] = true;
       a().events(false, put(11, "desired/c"));

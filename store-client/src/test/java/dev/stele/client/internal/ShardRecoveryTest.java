@@ -68,11 +68,10 @@ final class ShardRecoveryTest {
       ControllerBuilder<String> draft =
           parts.controller("c").of(Kinds.json("want"), prefix).ttl(Duration.ofSeconds(ttlSeconds));
       return (shards == 0 ? draft : draft.shards(shards))
-          .start(
-              pass -> {
-                seen.add(pass.key().name());
-                return Next.done();
-              });
+          .start(pass -> {
+            seen.add(pass.key().name());
+            return Next.done();
+          });
     }
 
     String problems() {

@@ -179,10 +179,9 @@ final class SimulatedLeaseCall<Q, A> extends ClientCall<Q, A> {
       single = message;
       return;
     }
-    there(
-        () ->
-            leader.keepAlive(
-                (KeepAliveRequest) message, openedInTerm, answer -> back(() -> give(answer))));
+    there(() ->
+        leader.keepAlive(
+            (KeepAliveRequest) message, openedInTerm, answer -> back(() -> give(answer))));
   }
 
   @Override
@@ -191,24 +190,22 @@ final class SimulatedLeaseCall<Q, A> extends ClientCall<Q, A> {
     if (message == null) {
       return;
     }
-    there(
-        () -> {
-          if (node == leader.leader()) {
-            leader.handle(message, new Answering());
-          } else {
-            refuseElsewhere();
-          }
-        });
+    there(() -> {
+      if (node == leader.leader()) {
+        leader.handle(message, new Answering());
+      } else {
+        refuseElsewhere();
+      }
+    });
   }
 
   private final class Answering implements SimulatedLeader.Reply {
     @Override
     public void answer(Object message) {
-      back(
-          () -> {
-            give(message);
-            close(Status.OK, null);
-          });
+      back(() -> {
+        give(message);
+        close(Status.OK, null);
+      });
     }
 
     @Override

@@ -137,17 +137,16 @@ final class SimulatedPool extends ClaimsGrpc.ClaimsImplBase {
         .attempts(ATTEMPTS)
         .backoff(Duration.ofMillis(120), Duration.ofSeconds(1)) // some free their slot
         .ttl(TTL)
-        .start(
-            job -> {
-              if (!running.add(job.item() + "@" + job.epoch()) || running.size() > CONCURRENCY) {
-                violations.add("workers: " + job.item() + " runs beside " + running);
-              }
-              try {
-                work(life, job);
-              } finally {
-                running.remove(job.item() + "@" + job.epoch());
-              }
-            });
+        .start(job -> {
+          if (!running.add(job.item() + "@" + job.epoch()) || running.size() > CONCURRENCY) {
+            violations.add("workers: " + job.item() + " runs beside " + running);
+          }
+          try {
+            work(life, job);
+          } finally {
+            running.remove(job.item() + "@" + job.epoch());
+          }
+        });
   }
 
   private void work(SimulatedProcess life, Job job) throws Exception {

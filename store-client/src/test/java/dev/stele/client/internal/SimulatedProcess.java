@@ -236,12 +236,11 @@ final class SimulatedProcess implements Scheduler, WorkThreads {
   @SuppressWarnings("FutureReturnValueIgnored") // it only passes a cancellation on
   private CompletableFuture<LeaseHandle> acquired(CompletableFuture<LeaseHandle> real) {
     CompletableFuture<LeaseHandle> given = real.thenApply(this::handle);
-    given.whenComplete(
-        (lease, failure) -> {
-          if (given.isCancelled()) {
-            real.cancel(true);
-          }
-        });
+    given.whenComplete((lease, failure) -> {
+      if (given.isCancelled()) {
+        real.cancel(true);
+      }
+    });
     return given;
   }
 

@@ -170,11 +170,10 @@ final class SimulatedRollouts {
     RolloutSteps steps = new RolloutSteps(cluster, life, life, step -> check(life, step));
     RolloutSteps.draft(parts.controller("rollouts"), "")
         .ttl(Duration.ofSeconds(3))
-        .start(
-            (Pass<Rollout> pass) -> {
-              token[0] = pass.token();
-              return steps.reconcile(pass);
-            });
+        .start((Pass<Rollout> pass) -> {
+          token[0] = pass.token();
+          return steps.reconcile(pass);
+        });
   }
 
   /** The check of some rollouts never works, so only their deadline ends them. */
@@ -193,33 +192,32 @@ final class SimulatedRollouts {
       Object answer, long token, AppliedQuery query, Mutant bug) {
     long revision = query.revision();
     return ((CompletableFuture<AppliedReport>) answer)
-        .handle(
-            (report, failure) -> {
-              String ring = token + "@" + revision;
-              if (failure == null) {
-                hearRefusals(ring, revision, report);
-              }
-              if (failure == null && report.applied()) {
-                hearYes(ring, report, ((AppliedQuery.Count) query.need()).watchers());
-                if (bug == Mutant.RESTART_UNNOTICED) {
-                  return withoutIncarnations(report);
-                }
-                return bug == Mutant.EARLIER_REFUSAL_HIDES_THIS_ONE
-                    ? withoutEarlierRefusals(report, revision)
-                    : report;
-              }
-              if (failure == null && report.outcome() != AppliedReport.Outcome.INCOMPLETE) {
-                yeses.remove(ring);
-                return report;
-              }
-              if (bug == Mutant.NO_REPORT_FOR_A_YES) {
-                return assumedYes(query);
-              }
-              if (failure != null) {
-                throw new java.util.concurrent.CompletionException(failure);
-              }
-              return report;
-            });
+        .handle((report, failure) -> {
+          String ring = token + "@" + revision;
+          if (failure == null) {
+            hearRefusals(ring, revision, report);
+          }
+          if (failure == null && report.applied()) {
+            hearYes(ring, report, ((AppliedQuery.Count) query.need()).watchers());
+            if (bug == Mutant.RESTART_UNNOTICED) {
+              return withoutIncarnations(report);
+            }
+            return bug == Mutant.EARLIER_REFUSAL_HIDES_THIS_ONE
+                ? withoutEarlierRefusals(report, revision)
+                : report;
+          }
+          if (failure == null && report.outcome() != AppliedReport.Outcome.INCOMPLETE) {
+            yeses.remove(ring);
+            return report;
+          }
+          if (bug == Mutant.NO_REPORT_FOR_A_YES) {
+            return assumedYes(query);
+          }
+          if (failure != null) {
+            throw new java.util.concurrent.CompletionException(failure);
+          }
+          return report;
+        });
   }
 
   private void hearRefusals(String ring, long revision, AppliedReport report) {
@@ -242,19 +240,18 @@ final class SimulatedRollouts {
     List<AppliedReport.Watcher> assumed =
         watchers.stream()
             .filter(it -> Selector.key(FactKey.parse(RING, it.ring)).equals(asked))
-            .map(
-                it ->
-                    new AppliedReport.Watcher(
-                        it.name,
-                        AppliedReport.State.APPLIED,
-                        "",
-                        it.incarnation,
-                        store.revision(),
-                        0,
-                        "",
-                        true,
-                        0,
-                        ""))
+            .map(it ->
+                new AppliedReport.Watcher(
+                    it.name,
+                    AppliedReport.State.APPLIED,
+                    "",
+                    it.incarnation,
+                    store.revision(),
+                    0,
+                    "",
+                    true,
+                    0,
+                    ""))
             .toList();
     return new AppliedReport(AppliedReport.Outcome.APPLIED, assumed, List.of(), null);
   }
@@ -270,19 +267,18 @@ final class SimulatedRollouts {
   private static AppliedReport withoutIncarnations(AppliedReport report) {
     List<AppliedReport.Watcher> same =
         report.watchers().stream()
-            .map(
-                it ->
-                    new AppliedReport.Watcher(
-                        it.name(),
-                        it.state(),
-                        it.node(),
-                        1,
-                        it.applied(),
-                        it.refused(),
-                        it.refusal(),
-                        it.connected(),
-                        it.lastRefused(),
-                        it.lastRefusal()))
+            .map(it ->
+                new AppliedReport.Watcher(
+                    it.name(),
+                    it.state(),
+                    it.node(),
+                    1,
+                    it.applied(),
+                    it.refused(),
+                    it.refusal(),
+                    it.connected(),
+                    it.lastRefused(),
+                    it.lastRefusal()))
             .toList();
     return new AppliedReport(report.outcome(), same, report.unheardNodes(), report.info());
   }
@@ -400,10 +396,9 @@ final class SimulatedRollouts {
     yeses.clear();
     baked.clear();
     refusing.clear();
-    watchers.forEach(
-        watcher -> {
-          watcher.restart();
-        });
+    watchers.forEach(watcher -> {
+      watcher.restart();
+    });
   }
 
   /** Some of the watchers do something. */

@@ -136,12 +136,11 @@ final class StoreNameResolverTest {
     stream.begins().page(10, true);
     // After a slow first connection, calls fail for that reason until the page has arrived.
     await()
-        .untilAsserted(
-            () -> {
-              Status none = impatient(channel);
-              assertThat(none.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-              assertThat(none.getDescription()).contains("service web").contains("no endpoints");
-            });
+        .untilAsserted(() -> {
+          Status none = impatient(channel);
+          assertThat(none.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+          assertThat(none.getDescription()).contains("service web").contains("no endpoints");
+        });
 
     stream.events(false, put(11, X, at(x)));
     assertThat(patient(channel)).isEqualTo("x");
@@ -248,10 +247,9 @@ final class StoreNameResolverTest {
             .setDefaultPort(1)
             .setProxyDetector(address -> null)
             .setSynchronizationContext(
-                new SynchronizationContext(
-                    (thread, failure) -> {
-                      throw new AssertionError(failure);
-                    }))
+                new SynchronizationContext((thread, failure) -> {
+                  throw new AssertionError(failure);
+                }))
             .setServiceConfigParser(
                 new NameResolver.ServiceConfigParser() {
                   @Override

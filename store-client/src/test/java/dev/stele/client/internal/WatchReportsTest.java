@@ -95,11 +95,10 @@ final class WatchReportsTest {
             .watch(Selector.all())
             .from(11)
             .named("edge-7")
-            .start(
-                batch -> {
-                  watch.get().applied(batch.revision());
-                  afterReport.set(watch.get().position());
-                }));
+            .start(batch -> {
+              watch.get().applied(batch.revision());
+              afterReport.set(watch.get().position());
+            }));
     cluster.a.watches.last().begins().events(false, put(11, "x/a"));
     assertThat(afterReport).hasValue(11);
   }

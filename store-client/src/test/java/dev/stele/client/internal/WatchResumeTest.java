@@ -280,9 +280,8 @@ final class WatchResumeTest {
 
   @Test
   void previousFactMustHaveTheSameKeyAndBeOlder() {
-    broken(
-        stream ->
-            stream.events(false, put(11, "x/a").toBuilder().setPrevious(fact(11, "x/a")).build()));
+    broken(stream ->
+        stream.events(false, put(11, "x/a").toBuilder().setPrevious(fact(11, "x/a")).build()));
   }
 
   @Test

@@ -84,16 +84,15 @@ final class WorkersRecoveryTest {
     Workers workers =
         draft()
             .concurrency(concurrency)
-            .start(
-                job -> {
-                  if (cluster.time.nanoTime() - upNanos < 0) {
-                    if (timeoutSeconds > 0) {
-                      life.take(timeoutSeconds * 1_000_000_000L);
-                    }
-                    throw new IOException("connection refused");
-                  }
-                  ran.add(job.item());
-                });
+            .start(job -> {
+              if (cluster.time.nanoTime() - upNanos < 0) {
+                if (timeoutSeconds > 0) {
+                  life.take(timeoutSeconds * 1_000_000_000L);
+                }
+                throw new IOException("connection refused");
+              }
+              ran.add(job.item());
+            });
     if (timeoutSeconds == 0) {
       passSeconds(59);
       assertThat(workers.status().healthy()).isFalse();
@@ -111,13 +110,12 @@ final class WorkersRecoveryTest {
     addUpTo(10);
     Workers workers =
         draft()
-            .start(
-                job -> {
-                  if (job.item().equals("1")) {
-                    throw new IOException("no picture");
-                  }
-                  note(job);
-                });
+            .start(job -> {
+              if (job.item().equals("1")) {
+                throw new IOException("no picture");
+              }
+              note(job);
+            });
     passSeconds(2);
     assertThat(ran).hasSize(9);
     assertThat(workers.waitingFor())
@@ -141,17 +139,16 @@ final class WorkersRecoveryTest {
     long begin = cluster.time.nanoTime();
     long[] last = {0};
     draft()
-        .start(
-            job -> {
-              if (failing.size() < bad || failing.contains(job.item())) {
-                failing.add(job.item());
-                life.take(ran.size() < 100 ? timeoutSeconds * 1_000_000_000L : 0);
-                throw new IOException("timeout");
-              }
-              life.take(100_000_000L);
-              note(job);
-              last[0] = cluster.time.nanoTime();
-            });
+        .start(job -> {
+          if (failing.size() < bad || failing.contains(job.item())) {
+            failing.add(job.item());
+            life.take(ran.size() < 100 ? timeoutSeconds * 1_000_000_000L : 0);
+            throw new IOException("timeout");
+          }
+          life.take(100_000_000L);
+          note(job);
+          last[0] = cluster.time.nanoTime();
+        });
     passSeconds(seconds);
     assertThat(ran).hasSize(100);
     assertThat(Duration.ofNanos(last[0] - begin)).isLessThan(Duration.ofSeconds(seconds));
@@ -163,15 +160,14 @@ final class WorkersRecoveryTest {
     long begin = cluster.time.nanoTime();
     Workers workers =
         draft()
-            .start(
-                job -> {
-                  long second = (cluster.time.nanoTime() - begin) / 1_000_000_000L;
-                  if (second < 60 || (second >= 105 && second < 110)) {
-                    throw new IOException("connection refused");
-                  }
-                  life.take(1_000_000_000L);
-                  ran.add(job.item());
-                });
+            .start(job -> {
+              long second = (cluster.time.nanoTime() - begin) / 1_000_000_000L;
+              if (second < 60 || (second >= 105 && second < 110)) {
+                throw new IOException("connection refused");
+              }
+              life.take(1_000_000_000L);
+              ran.add(job.item());
+            });
     passSeconds(200);
     assertThat(workers.status().givenUp()).isZero();
     assertThat(ran).hasSize(100);
@@ -184,18 +180,16 @@ final class WorkersRecoveryTest {
     Workers broken =
         draft()
             .concurrency(4)
-            .start(
-                job -> {
-                  if (full.get()) {
-                    throw new IOException("no space left on device");
-                  }
-                });
-    draft()
-        .start(
-            job -> {
-              life.take(1_000_000_000L);
-              ran.add(job.item());
+            .start(job -> {
+              if (full.get()) {
+                throw new IOException("no space left on device");
+              }
             });
+    draft()
+        .start(job -> {
+          life.take(1_000_000_000L);
+          ran.add(job.item());
+        });
     for (int i = 0; i < 1_200 && ran.size() < 100; i++) {
       passNanos(100_000_000L);
     }
@@ -235,14 +229,13 @@ final class WorkersRecoveryTest {
     addUpTo(3);
     draft()
         .attempts(5)
-        .start(
-            job -> {
-              note(job);
-              life.take(200_000_000L);
-              if (job.item().equals("1") && job.attempt() < 4) {
-                throw new IOException("timeout");
-              }
-            });
+        .start(job -> {
+          note(job);
+          life.take(200_000_000L);
+          if (job.item().equals("1") && job.attempt() < 4) {
+            throw new IOException("timeout");
+          }
+        });
     passSeconds(5);
     assertThat(ran).containsExactly("1.1", "1.2", "1.3", "1.4", "2.1", "3.1");
   }
@@ -251,14 +244,13 @@ final class WorkersRecoveryTest {
   void aBacklogDoesNotStarveARetry() {
     addUpTo(40);
     draft()
-        .start(
-            job -> {
-              note(job);
-              life.take(1_000_000_000L);
-              if (job.attempt() == 1) {
-                throw new IOException("timeout");
-              }
-            });
+        .start(job -> {
+          note(job);
+          life.take(1_000_000_000L);
+          if (job.attempt() == 1) {
+            throw new IOException("timeout");
+          }
+        });
     passSeconds(90);
     assertThat(ran).hasSize(80);
     assertThat(ran.indexOf("1.2")).isBetween(2, 8);
@@ -272,11 +264,10 @@ final class WorkersRecoveryTest {
         draft()
             .backoff(Duration.ofSeconds(2), Duration.ofSeconds(4))
             .retryFor(Duration.ofSeconds(7))
-            .start(
-                job -> {
-                  starts.add((cluster.time.nanoTime() - begin) / 1_000_000);
-                  throw new IOException("down");
-                });
+            .start(job -> {
+              starts.add((cluster.time.nanoTime() - begin) / 1_000_000);
+              throw new IOException("down");
+            });
     passSeconds(15);
     assertThat(starts).hasSize(4);
     assertThat(starts.get(1) - starts.get(0)).isBetween(1_600L, 2_100L);
@@ -303,10 +294,9 @@ final class WorkersRecoveryTest {
     Workers workers =
         draft()
             .concurrency(5)
-            .executor(
-                work -> {
-                  throw new RejectedExecutionException("shut down");
-                })
+            .executor(work -> {
+              throw new RejectedExecutionException("shut down");
+            })
             .start(this::note);
     passSeconds(5);
     assertThat(workers.running()).isEqualTo(1);

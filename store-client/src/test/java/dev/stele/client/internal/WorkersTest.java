@@ -52,13 +52,12 @@ final class WorkersTest {
   void eachItemIsWorkedOnAndRetired() {
     try (Workers workers =
         draft()
-            .start(
-                job -> {
-                  tried.add(job.item());
-                  if (tried.size() == 3) {
-                    nothingIsLeft();
-                  }
-                })) {
+            .start(job -> {
+              tried.add(job.item());
+              if (tried.size() == 3) {
+                nothingIsLeft();
+              }
+            })) {
       assertThat(tried).containsExactly("1", "2", "3");
       assertThat(received(ReleaseClaimRequest.class)).allMatch(ReleaseClaimRequest::getRetire);
       assertThat(workers.running()).isZero();
@@ -74,16 +73,15 @@ final class WorkersTest {
     WorkersBuilder onThreads = cluster.client("a:1").workers("p").concurrency(2);
     AtomicReference<@Nullable Workers> started = new AtomicReference<>();
     try (Workers workers =
-        onThreads.start(
-            job -> {
-              Workers all = started.get();
-              most.accumulateAndGet(running.incrementAndGet(), Math::max);
-              most.accumulateAndGet(all == null ? 0 : all.running(), Math::max);
-              running.decrementAndGet();
-              if (done.incrementAndGet() == 1_000) {
-                nothingIsLeft();
-              }
-            })) {
+        onThreads.start(job -> {
+          Workers all = started.get();
+          most.accumulateAndGet(running.incrementAndGet(), Math::max);
+          most.accumulateAndGet(all == null ? 0 : all.running(), Math::max);
+          running.decrementAndGet();
+          if (done.incrementAndGet() == 1_000) {
+            nothingIsLeft();
+          }
+        })) {
       started.set(workers);
       await()
           .atMost(Duration.ofMinutes(1))
@@ -97,14 +95,13 @@ final class WorkersTest {
     try (Workers workers =
         draft()
             .attempts(3)
-            .start(
-                job -> {
-                  tried.add(job.item() + "." + job.attempt());
-                  if (job.item().equals("1")) {
-                    throw new IllegalStateException("no \"picture\"");
-                  }
-                  nothingIsLeft();
-                })) {
+            .start(job -> {
+              tried.add(job.item() + "." + job.attempt());
+              if (job.item().equals("1")) {
+                throw new IllegalStateException("no \"picture\"");
+              }
+              nothingIsLeft();
+            })) {
       assertThat(tried).containsExactly("1.1");
       assertThat(workers.running()).isEqualTo(1);
       cluster.time.advance(Duration.ofSeconds(1));

@@ -83,11 +83,8 @@ public final class CallerQuotas {
       Principal caller, Rights rights, Footprint footprint, Consumer<Runnable> reserved) {
     Optional<Verdict.OverBudget> over =
         takeLease(caller, rights, footprint, reserved)
-            .or(
-                () ->
-                    rights
-                        .limit(CallerLimit.Of.WRITES)
-                        .flatMap(limit -> write(caller, rights, limit)));
+            .or(() ->
+                rights.limit(CallerLimit.Of.WRITES).flatMap(limit -> write(caller, rights, limit)));
     if (over.isPresent() || rights.tenants().byName().size() == 0) {
       return over;
     }
@@ -107,12 +104,11 @@ public final class CallerQuotas {
             new Verdict.OverBudget(Reason.LIMIT_REACHED, "", why.get(), Duration.ZERO));
       }
       AtomicBoolean ended = new AtomicBoolean();
-      reserved.accept(
-          () -> {
-            if (!ended.getAndSet(true)) {
-              count(caller.keptName(), lease.get(), -1);
-            }
-          });
+      reserved.accept(() -> {
+        if (!ended.getAndSet(true)) {
+          count(caller.keptName(), lease.get(), -1);
+        }
+      });
     }
     return Optional.empty();
   }

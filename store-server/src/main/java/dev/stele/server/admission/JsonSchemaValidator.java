@@ -171,13 +171,12 @@ public final class JsonSchemaValidator {
       Schema schema, JsonNode body, int bodyBytes, BooleanSupplier isWanted) {
     return evaluate(schema, body, bodyBytes, isWanted).stream()
         .findFirst()
-        .map(
-            error -> {
-              String place = error.getInstanceLocation().toString();
-              return (place.isEmpty() ? "" : "at " + place + ", ")
-                  + error.getMessage()
-                  + advice(schema, error);
-            });
+        .map(error -> {
+          String place = error.getInstanceLocation().toString();
+          return (place.isEmpty() ? "" : "at " + place + ", ")
+              + error.getMessage()
+              + advice(schema, error);
+        });
   }
 
   /** Java clients omit a null field, so the error alone does not point to the cause. */

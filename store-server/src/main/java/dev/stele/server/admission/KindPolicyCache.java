@@ -92,12 +92,11 @@ final class KindPolicyCache {
   private Map<String, KnownKind> known(
       SortedMap<String, KindPolicy> policies, Map<String, KnownKind> before) {
     Map<String, KnownKind> known = new TreeMap<>();
-    policies.forEach(
-        (kind, policy) -> {
-          KnownKind earlier = before.get(kind);
-          known.put(
-              kind, earlier == null ? KnownKind.of(policy, ticker) : earlier.under(policy, ticker));
-        });
+    policies.forEach((kind, policy) -> {
+      KnownKind earlier = before.get(kind);
+      known.put(
+          kind, earlier == null ? KnownKind.of(policy, ticker) : earlier.under(policy, ticker));
+    });
     return known;
   }
 
@@ -139,11 +138,10 @@ final class KindPolicyCache {
     private static Bucket bucket(WriteBudget budget, Ticker ticker) {
       return Bucket.builder()
           .withCustomTimePrecision(new TickerMeter(ticker))
-          .addLimit(
-              limit ->
-                  limit
-                      .capacity(budget.burst())
-                      .refillGreedy(budget.perSecond(), Duration.ofSeconds(1)))
+          .addLimit(limit ->
+              limit
+                  .capacity(budget.burst())
+                  .refillGreedy(budget.perSecond(), Duration.ofSeconds(1)))
           .build();
     }
 

@@ -76,12 +76,11 @@ public final class MemberReports {
     propose(ReportRule.Weight.HEALTH, reports, evaluated, outcomes, sender);
     propose(ReportRule.Weight.CAPACITY, reports, evaluated, outcomes, sender);
     return CompletableFuture.allOf(outcomes.toArray(CompletableFuture<?>[]::new))
-        .thenApply(
-            done -> {
-              List<ReportOutcome> all = outcomes.stream().map(CompletableFuture::join).toList();
-              all.forEach(metrics::answered);
-              return all;
-            });
+        .thenApply(done -> {
+          List<ReportOutcome> all = outcomes.stream().map(CompletableFuture::join).toList();
+          all.forEach(metrics::answered);
+          return all;
+        });
   }
 
   /**

@@ -98,11 +98,10 @@ public final class StoreShares {
             ? sessionRefusal(snapshot, caller, share, write)
             : Optional.empty();
     return refusal
-        .or(
-            () ->
-                footprint
-                    .acquiredLease()
-                    .flatMap(lease -> leaseRefusal(snapshot, caller, rights, lease)))
+        .or(() ->
+            footprint
+                .acquiredLease()
+                .flatMap(lease -> leaseRefusal(snapshot, caller, rights, lease)))
         .or(() -> bytes ? bytesRefusal(snapshot, footprint) : Optional.empty());
   }
 

@@ -60,14 +60,13 @@ final class BuiltInServices extends Server {
     ServerServiceDefinition bound = service.bindService();
     reflected.add(bound);
     return bound.getMethods().stream()
-        .map(
-            method ->
-                Rpc.of(
-                    method.getMethodDescriptor(),
-                    role,
-                    Access.READ,
-                    call -> new Adapter<>(call, method),
-                    List.of(options)))
+        .map(method ->
+            Rpc.of(
+                method.getMethodDescriptor(),
+                role,
+                Access.READ,
+                call -> new Adapter<>(call, method),
+                List.of(options)))
         .toList();
   }
 

@@ -216,11 +216,10 @@ final class CredentialRefresh implements AutoCloseable {
   /** Publishes the days until the certificates expire; nothing without TLS. */
   static void measure(NodeTls tls, MeterRegistry meters) {
     tls.context()
-        .ifPresent(
-            own -> {
-              gauge("node", own::ownExpiry, meters);
-              gauge("ca", own::authorityExpiry, meters);
-            });
+        .ifPresent(own -> {
+          gauge("node", own::ownExpiry, meters);
+          gauge("ca", own::authorityExpiry, meters);
+        });
     tls.etcd()
         .filter(etcd -> etcd.ownExpiry().isPresent())
         .ifPresent(etcd -> gauge("etcd", () -> etcd.ownExpiry().orElseThrow(), meters));
@@ -281,10 +280,9 @@ final class CredentialRefresh implements AutoCloseable {
     }
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       return own.own()
-          .map(
-              self ->
-                  new Principal(self.name().uri(), Principal.Kind.NODE, self.fingerprint())
-                      .withPublicKey(self.keyFingerprint()))
+          .map(self ->
+              new Principal(self.name().uri(), Principal.Kind.NODE, self.fingerprint())
+                  .withPublicKey(self.keyFingerprint()))
           .flatMap(snapshot.permissions()::denial)
           .map(why -> "peers reject this node, because " + why);
     }

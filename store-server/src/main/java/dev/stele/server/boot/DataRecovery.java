@@ -107,11 +107,9 @@ public final class DataRecovery {
   private static DataMarker marker(Path directory) throws IOException {
     DataMarker marker =
         DataMarker.read(directory)
-            .orElseThrow(
-                () ->
-                    refusal(
-                        directory,
-                        "it has no " + DataMarker.FILE + ", so it is not a data directory"));
+            .orElseThrow(() ->
+                refusal(
+                    directory, "it has no " + DataMarker.FILE + ", so it is not a data directory"));
     for (DataParts part : DataParts.values()) {
       if (part.isOfOtherNode(directory, marker)) {
         throw refusal(
@@ -157,10 +155,8 @@ public final class DataRecovery {
     for (Marker alarm : List.of(Marker.CORRUPT, Marker.DISPUTED)) {
       alarm
           .line(directory)
-          .ifPresent(
-              why ->
-                  warnings.add(
-                      "the node has the alarm " + alarm + ": " + Damage.read(why).cause()));
+          .ifPresent(why ->
+              warnings.add("the node has the alarm " + alarm + ": " + Damage.read(why).cause()));
     }
     long term = marker.belonging() == Belonging.RELAY ? 0 : store.applied().term();
     try (StateStore.Snapshot state = store.snapshot()) {

@@ -46,10 +46,8 @@ final class FlatJson {
   /** Writes one field per line. */
   static String format(Map<String, Object> fields) {
     StringJoiner json = new StringJoiner(",\n", "{\n", "\n}\n");
-    fields.forEach(
-        (name, value) ->
-            json.add(
-                "  " + quote(name) + " : " + (value instanceof String it ? quote(it) : value)));
+    fields.forEach((name, value) ->
+        json.add("  " + quote(name) + " : " + (value instanceof String it ? quote(it) : value)));
     return json.toString();
   }
 

@@ -302,12 +302,11 @@ final class LifecycleDriver implements Lifecycle {
       return false;
     }
     String logDamage = node.last().storage().alarms().raised().get(Alarm.LOG_DAMAGED);
-    return current.apply(
-        () -> {
-          long millis = Duration.ofNanos(options.ticker().nanos() - observedNanos).toMillis();
-          observedNanos += Duration.ofMillis(millis).toNanos();
-          return consensus.place().observe(Optional.ofNullable(logDamage), millis);
-        });
+    return current.apply(() -> {
+      long millis = Duration.ofNanos(options.ticker().nanos() - observedNanos).toMillis();
+      observedNanos += Duration.ofMillis(millis).toNanos();
+      return consensus.place().observe(Optional.ofNullable(logDamage), millis);
+    });
   }
 
   private void readMarkers() throws IOException {

@@ -33,18 +33,17 @@ public final class NodeMeters implements MeterBinder {
 
   @Override
   public void bindTo(MeterRegistry registry) {
-    server.exportMeters(
-        reading -> {
-          Meter meter = register(reading, registry);
-          return () -> {
-            try {
-              registry.remove(meter);
-            } finally {
-              // The registry holds it only weakly.
-              Reference.reachabilityFence(reading);
-            }
-          };
-        });
+    server.exportMeters(reading -> {
+      Meter meter = register(reading, registry);
+      return () -> {
+        try {
+          registry.remove(meter);
+        } finally {
+          // The registry holds it only weakly.
+          Reference.reachabilityFence(reading);
+        }
+      };
+    });
   }
 
   private static Meter register(Reading reading, MeterRegistry registry) {

@@ -341,17 +341,16 @@ final class NodeStarter {
       return () -> {};
     }
     // A wrong address should still fail the start.
-    listenForEtcd(
-        at -> {
-          try (ServerSocketChannel probe = ServerSocketChannel.open()) {
-            return probe
-                .bind(HostResolver.SYSTEM.socketAddress(at.host(), at.port()))
-                .socket()
-                .getLocalPort();
-          } catch (UnresolvedAddressException | UnsupportedAddressTypeException e) {
-            throw new IOException(e);
-          }
-        });
+    listenForEtcd(at -> {
+      try (ServerSocketChannel probe = ServerSocketChannel.open()) {
+        return probe
+            .bind(HostResolver.SYSTEM.socketAddress(at.host(), at.port()))
+            .socket()
+            .getLocalPort();
+      } catch (UnresolvedAddressException | UnsupportedAddressTypeException e) {
+        throw new IOException(e);
+      }
+    });
     AtomicBoolean isListening = new AtomicBoolean();
     return () -> {
       try {

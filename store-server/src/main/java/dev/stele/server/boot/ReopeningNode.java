@@ -75,15 +75,13 @@ final class ReopeningNode {
 
   /** Closes the components in order to open them again. */
   void close(boolean transfersLeadership) {
-    whileOpen(
-        any -> {
-          LOG.atInfo()
-              .addKeyValue("node", config.node().id())
-              .addKeyValue("revision", revision())
-              .log(config.relay().isOn() ? "restarting the relay" : "restarting the node");
-          close(
-              transfersLeadership ? NodeComponents::closeToRejoin : NodeComponents::closeToReopen);
-        });
+    whileOpen(any -> {
+      LOG.atInfo()
+          .addKeyValue("node", config.node().id())
+          .addKeyValue("revision", revision())
+          .log(config.relay().isOn() ? "restarting the relay" : "restarting the node");
+      close(transfersLeadership ? NodeComponents::closeToRejoin : NodeComponents::closeToReopen);
+    });
   }
 
   /** Exports the meters of the current components, and of the new ones after each reopen. */

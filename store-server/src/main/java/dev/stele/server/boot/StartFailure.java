@@ -52,9 +52,8 @@ final class StartFailure {
             : DiskFault.of("cannot open the data directory", thrown, dataDir, room(dataDir));
     String hint = isDamage(thrown) ? LIVE_COPY : "";
     int exitCode = isUnusable(thrown) ? StartException.INPUT : StartException.TEMPORARY;
-    return disk.map(
-            fault ->
-                new StartException(cannot + fault.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
+    return disk.map(fault ->
+            new StartException(cannot + fault.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
         .orElseGet(() -> new StartException(cannot + hint + words(chain), thrown, exitCode));
   }
 
@@ -64,10 +63,9 @@ final class StartFailure {
     return isDamage(thrown)
         || isOutdated(thrown)
         || DiskFault.chain(thrown).stream()
-            .anyMatch(
-                it ->
-                    it instanceof CorruptEntryException
-                        || (it instanceof StoreFault && it.getCause() == null));
+            .anyMatch(it ->
+                it instanceof CorruptEntryException
+                    || (it instanceof StoreFault && it.getCause() == null));
   }
 
   /** Whether the log or the store needs a newer release. */

@@ -173,10 +173,8 @@ public final class AccessGuard {
     return rights
         .limit(of)
         .filter(limit -> has >= limit.most())
-        .map(
-            limit ->
-                "%s has %s %s, and %s allows no more"
-                    .formatted(caller.name(), has, of.word(), limit))
+        .map(limit ->
+            "%s has %s %s, and %s allows no more".formatted(caller.name(), has, of.word(), limit))
         .filter(why -> refuses(rights.beyondLimit(), caller, new Need.OfLimit(of, has), () -> why));
   }
 

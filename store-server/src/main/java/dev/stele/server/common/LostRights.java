@@ -42,9 +42,8 @@ public final class LostRights {
     SortedMap<String, SortedSet<String>> lost = new TreeMap<>();
     for (Permissions earlier : recent) {
       now.lostSince(earlier)
-          .forEach(
-              (name, rights) ->
-                  lost.computeIfAbsent(name, first -> new TreeSet<>()).addAll(rights));
+          .forEach((name, rights) ->
+              lost.computeIfAbsent(name, first -> new TreeSet<>()).addAll(rights));
     }
     // Only now, because a caller that was shut out at the time of its loss may have returned.
     lost.keySet().removeIf(name -> !now.mayCall(name));

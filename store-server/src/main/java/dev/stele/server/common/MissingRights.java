@@ -91,13 +91,12 @@ public final class MissingRights {
   /** Merges the keys of each directory, or of each kind, and the uses of each limit. */
   private static void merge(Map<Need, Long> needs, boolean byKind) {
     Map<Object, Timed> groups = new HashMap<>();
-    needs.forEach(
-        (need, nanos) ->
-            groups.merge(
-                group(need, byKind),
-                new Timed(need, nanos),
-                (one, other) ->
-                    new Timed(union(one.need(), other.need()), Math.max(one.nanos(), nanos))));
+    needs.forEach((need, nanos) ->
+        groups.merge(
+            group(need, byKind),
+            new Timed(need, nanos),
+            (one, other) ->
+                new Timed(union(one.need(), other.need()), Math.max(one.nanos(), nanos))));
     needs.clear();
     groups.values().forEach(each -> needs.merge(each.need(), each.nanos(), Math::max));
   }
@@ -161,22 +160,21 @@ public final class MissingRights {
     }
     long now = ticker.nanos();
     List<Unmet> all = new ArrayList<>();
-    recent.forEach(
-        (subject, needs) -> {
-          Rights rights =
-              view.permissions()
-                  .ofName(subject.name(), subject.groups())
-                  .at(view.meta().featureLevel());
-          needs.values().removeIf(nanos -> now - nanos > period.toNanos());
-          needs.keySet().removeIf(need -> need.isMet(view, rights));
-          if (!needs.isEmpty() && !view.permissions().isShutOut(subject.name(), subject.groups())) {
-            all.add(
-                new Unmet(
-                    subject.name(),
-                    needs.keySet().stream().sorted(Comparator.comparing(Need::text)).toList(),
-                    Duration.ofNanos(now - Collections.max(needs.values()))));
-          }
-        });
+    recent.forEach((subject, needs) -> {
+      Rights rights =
+          view.permissions()
+              .ofName(subject.name(), subject.groups())
+              .at(view.meta().featureLevel());
+      needs.values().removeIf(nanos -> now - nanos > period.toNanos());
+      needs.keySet().removeIf(need -> need.isMet(view, rights));
+      if (!needs.isEmpty() && !view.permissions().isShutOut(subject.name(), subject.groups())) {
+        all.add(
+            new Unmet(
+                subject.name(),
+                needs.keySet().stream().sorted(Comparator.comparing(Need::text)).toList(),
+                Duration.ofNanos(now - Collections.max(needs.values()))));
+      }
+    });
     return all;
   }
 

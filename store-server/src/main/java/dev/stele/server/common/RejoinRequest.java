@@ -40,11 +40,10 @@ public final class RejoinRequest {
 
   public State state() throws IOException {
     return read()
-        .map(
-            text ->
-                text.startsWith(REFUSED)
-                    ? State.REFUSED
-                    : text.equals(ACCEPTED) ? State.ACCEPTED : State.WAITING)
+        .map(text ->
+            text.startsWith(REFUSED)
+                ? State.REFUSED
+                : text.equals(ACCEPTED) ? State.ACCEPTED : State.WAITING)
         .orElse(State.NONE);
   }
 

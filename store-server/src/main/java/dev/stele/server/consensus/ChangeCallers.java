@@ -51,11 +51,10 @@ final class ChangeCallers {
   void add(Waiter waiter) {
     waiters.add(waiter);
     CompletableFuture<Outcome> unused =
-        waiter.outcome.whenComplete(
-            (result, never) -> {
-              waiters.remove(waiter);
-              lastAnswerNanos = ticker.nanos();
-            });
+        waiter.outcome.whenComplete((result, never) -> {
+          waiters.remove(waiter);
+          lastAnswerNanos = ticker.nanos();
+        });
   }
 
   Optional<Change> awaited() {

@@ -161,9 +161,8 @@ public final class CheckpointDownloader implements AutoCloseable {
   private boolean copyFromAny() throws InterruptedException {
     List<RemoteCheckpoint> nodes =
         sources().stream()
-            .map(
-                source ->
-                    new RemoteCheckpoint(source, setup.groupId(), setup.identity(), setup.tls()))
+            .map(source ->
+                new RemoteCheckpoint(source, setup.groupId(), setup.identity(), setup.tls()))
             .toList();
     open = nodes;
     try {

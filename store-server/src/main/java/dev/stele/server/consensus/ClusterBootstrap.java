@@ -73,11 +73,10 @@ final class ClusterBootstrap {
 
   private static String restoredId(Path raft) throws IOException {
     return RaftDirectory.cluster(raft)
-        .orElseThrow(
-            () ->
-                new IOException(
-                    raft
-                        + " lacks the id of the restored cluster: move the data directory away, and restore it again"));
+        .orElseThrow(() ->
+            new IOException(
+                raft
+                    + " lacks the id of the restored cluster: move the data directory away, and restore it again"));
   }
 
   /**
@@ -102,13 +101,12 @@ final class ClusterBootstrap {
               RevisionScale.of(meta.featureLevel(), meta.revision()),
               meta.revision(),
               Instant.now().getEpochSecond())
-          .ifPresent(
-              chosen ->
-                  propose(
-                      new FormCluster(
-                          new ClusterIdentity(restoredId, chosen),
-                          meta.featureLevel(),
-                          new TreeMap<>())));
+          .ifPresent(chosen ->
+              propose(
+                  new FormCluster(
+                      new ClusterIdentity(restoredId, chosen),
+                      meta.featureLevel(),
+                      new TreeMap<>())));
       return;
     }
     ClusterIdentity identity =
@@ -123,11 +121,10 @@ final class ClusterBootstrap {
     proposing.set(true);
     CompletableFuture<Proposal> unused =
         log.propose(form, ticker.nanos() + ATTEMPT.toNanos())
-            .whenComplete(
-                (proposal, never) -> {
-                  proposing.set(false);
-                  LOG.atInfo().addKeyValue("outcome", proposal).log("proposed to form the cluster");
-                });
+            .whenComplete((proposal, never) -> {
+              proposing.set(false);
+              LOG.atInfo().addKeyValue("outcome", proposal).log("proposed to form the cluster");
+            });
   }
 
   /** The kind policies from the settings, except those for kinds that the store reserves. */

@@ -309,11 +309,10 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     proposer.start(raft.senderThread());
     metrics.bind();
     IdleTimer timer = new IdleTimer(maintenance, this::maintain);
-    raft.onLogTask(
-        () -> {
-          health.wake();
-          timer.resume();
-        });
+    raft.onLogTask(() -> {
+      health.wake();
+      timer.resume();
+    });
     health.start();
     timer.resume();
   }
@@ -551,11 +550,10 @@ public final class ConsensusNode implements Replication, AutoCloseable {
 
   /** Runs on threads of Ratis, some of which hold its locks. */
   private void leadershipChanged() {
-    soon(
-        () -> {
-          proposer.leadershipChanged();
-          bootstrap.maintain();
-        });
+    soon(() -> {
+      proposer.leadershipChanged();
+      bootstrap.maintain();
+    });
   }
 
   private void soon(Runnable task) {

@@ -75,18 +75,17 @@ final class Inquiry {
     if (!parts.lifecycle().mayBeCopy()) {
       return;
     }
-    unlessClosed(
-        () -> {
-          askIfDue();
-          evidence.refresh();
-          evidence.save();
-          witness
-              .copy()
-              .or(this::ownDoubt)
-              .ifPresentOrElse(
-                  why -> parts.alarms().raise(Alarm.COPIED_NODE, why),
-                  () -> parts.alarms().clear(Alarm.COPIED_NODE));
-        });
+    unlessClosed(() -> {
+      askIfDue();
+      evidence.refresh();
+      evidence.save();
+      witness
+          .copy()
+          .or(this::ownDoubt)
+          .ifPresentOrElse(
+              why -> parts.alarms().raise(Alarm.COPIED_NODE, why),
+              () -> parts.alarms().clear(Alarm.COPIED_NODE));
+    });
   }
 
   private static void unlessClosed(Runnable step) {

@@ -118,10 +118,9 @@ final class JoinCheck {
             node.id(),
             ticker.nanos() + MEMBER_WAIT.toNanos(),
             (peer, observer) -> peer.belonging(BelongingRequest.getDefaultInstance(), observer))
-        .handle(
-            (answer, failure) ->
-                failure == null
-                    || Status.fromThrowable(failure).getCode() == Status.Code.INVALID_ARGUMENT)
+        .handle((answer, failure) ->
+            failure == null
+                || Status.fromThrowable(failure).getCode() == Status.Code.INVALID_ARGUMENT)
         .join();
   }
 
@@ -154,10 +153,9 @@ final class JoinCheck {
     }
     Optional<NodeAddress> proved =
         Introduction.read(said.get())
-            .filter(
-                introduction ->
-                    identity.secrets().stream()
-                        .anyMatch(secret -> introduction.isProved(secret, challenge)))
+            .filter(introduction ->
+                identity.secrets().stream()
+                    .anyMatch(secret -> introduction.isProved(secret, challenge)))
             .map(Introduction::node);
     return proved.isEmpty()
         ? refuse("api", "%s at %s has a different cluster.secret".formatted(node.id(), node.api()))

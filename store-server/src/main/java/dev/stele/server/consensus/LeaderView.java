@@ -52,24 +52,22 @@ final class LeaderView {
     Set<String> alive = new HashSet<>(Set.of(self));
     progress
         .silentMillis()
-        .forEach(
-            (id, millis) -> {
-              if (millis < 2 * electionTimeout.toMillis()) {
-                cluster.node(id).ifPresent(alive::add);
-              }
-            });
+        .forEach((id, millis) -> {
+          if (millis < 2 * electionTimeout.toMillis()) {
+            cluster.node(id).ifPresent(alive::add);
+          }
+        });
     Map<String, Long> behind = new HashMap<>();
     Set<String> withData = new HashSet<>(Set.of(self));
     progress
         .commits()
-        .forEach(
-            (raftId, commit) -> {
-              Optional<String> node = cluster.node(raftId);
-              node.ifPresent(id -> behind.put(id, Math.max(0, standing.commitIndex() - commit)));
-              if (commit > 0) {
-                node.ifPresent(withData::add);
-              }
-            });
+        .forEach((raftId, commit) -> {
+          Optional<String> node = cluster.node(raftId);
+          node.ifPresent(id -> behind.put(id, Math.max(0, standing.commitIndex() - commit)));
+          if (commit > 0) {
+            node.ifPresent(withData::add);
+          }
+        });
     return new Situation(
         self,
         cluster.members(),

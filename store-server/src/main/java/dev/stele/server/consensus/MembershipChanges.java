@@ -147,17 +147,15 @@ final class MembershipChanges {
     }
     return joins
         .afterFailure(change)
-        .or(
-            () ->
-                callers
-                    .awaited()
-                    .filter(other -> !other.equals(change))
-                    .map(
-                        other ->
-                            new Refused(
-                                Reason.LIMIT_REACHED,
-                                "id",
-                                inProgress(other) + ". Retry when it has finished")));
+        .or(() ->
+            callers
+                .awaited()
+                .filter(other -> !other.equals(change))
+                .map(other ->
+                    new Refused(
+                        Reason.LIMIT_REACHED,
+                        "id",
+                        inProgress(other) + ". Retry when it has finished")));
   }
 
   /** A repair yields to other changes, except one that waits for the lost incarnation. */
@@ -299,16 +297,15 @@ final class MembershipChanges {
   private void await(Change change, CompletableFuture<RaftClientReply> written) {
     configuring = written;
     CompletableFuture<RaftClientReply> unused =
-        written.whenComplete(
-            (reply, thrown) -> {
-              if (thrown != null || !reply.isSuccess()) {
-                LOG.atWarn()
-                    .addKeyValue("node", self)
-                    .addKeyValue("change", change)
-                    .setCause(thrown != null ? thrown : reply.getException())
-                    .log("membership change {} failed", change);
-              }
-            });
+        written.whenComplete((reply, thrown) -> {
+          if (thrown != null || !reply.isSuccess()) {
+            LOG.atWarn()
+                .addKeyValue("node", self)
+                .addKeyValue("change", change)
+                .setCause(thrown != null ? thrown : reply.getException())
+                .log("membership change {} failed", change);
+          }
+        });
   }
 
   private Optional<Outcome> awaitAddition(Waiter waiter, Join adding, Situation now) {

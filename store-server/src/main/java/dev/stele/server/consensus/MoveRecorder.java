@@ -134,9 +134,8 @@ final class MoveRecorder implements Moves {
     return CompletableFuture.completedFuture(node)
         .thenCompose(
             at -> parts.channels().configuration(at, BelongingRequest.newBuilder(), deadlineNanos))
-        .handle(
-            (answer, failure) ->
-                Optional.ofNullable(answer).filter(counts).map(MoveRecorder::instance));
+        .handle((answer, failure) ->
+            Optional.ofNullable(answer).filter(counts).map(MoveRecorder::instance));
   }
 
   /** A process without a log has no cluster id yet. */

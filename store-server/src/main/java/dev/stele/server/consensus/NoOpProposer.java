@@ -88,11 +88,10 @@ final class NoOpProposer {
   private void propose(FormCluster changesNothing, long now) {
     CompletableFuture<Proposal> unused =
         log.propose(changesNothing, now + DEADLINE.toNanos())
-            .whenComplete(
-                (proposal, never) ->
-                    LOG.atDebug()
-                        .addKeyValue("outcome", proposal)
-                        .log(
-                            "proposed an empty entry, so that a lagging node catches up with the idle log"));
+            .whenComplete((proposal, never) ->
+                LOG.atDebug()
+                    .addKeyValue("outcome", proposal)
+                    .log(
+                        "proposed an empty entry, so that a lagging node catches up with the idle log"));
   }
 }

@@ -146,12 +146,11 @@ public final class OwnPlace {
     }
     return channels
         .configuration(node, request, ticker.nanos() + ASK_TIMEOUT.toNanos())
-        .thenAccept(
-            answer -> {
-              if (isSameHistory(raft, answer)) {
-                peerAnswered(ownIndex, answer);
-              }
-            });
+        .thenAccept(answer -> {
+          if (isSameHistory(raft, answer)) {
+            peerAnswered(ownIndex, answer);
+          }
+        });
   }
 
   private void peerAnswered(long ownIndex, BelongingResponse answer) {
@@ -163,9 +162,8 @@ public final class OwnPlace {
             answer.getNodesList(),
             answer.getRaftIdsList()));
     BelongingResponse before =
-        heard.getAndUpdate(
-            known ->
-                answer.getConfigurationIndex() > known.getConfigurationIndex() ? answer : known);
+        heard.getAndUpdate(known ->
+            answer.getConfigurationIndex() > known.getConfigurationIndex() ? answer : known);
     Optional<NodeAddress> elsewhere =
         heardNodes()
             .filter(

@@ -66,11 +66,10 @@ public final class PeerSurvey implements AutoCloseable {
         RejoinQuery.newBuilder().setCluster(clusterName).setFirstStart(dataId).build();
     SortedMap<String, SurveyAnswer> answers = new TreeMap<>();
     ask(peers, query, answer -> read(answer) instanceof HasData peer && !peer.admits())
-        .forEach(
-            reply ->
-                answers.put(
-                    reply.peer(),
-                    reply.response() == null ? failed(reply.status()) : read(reply.response())));
+        .forEach(reply ->
+            answers.put(
+                reply.peer(),
+                reply.response() == null ? failed(reply.status()) : read(reply.response())));
     return answers;
   }
 
@@ -166,14 +165,13 @@ public final class PeerSurvey implements AutoCloseable {
       CompletableFuture<Boolean> unused =
           channels
               .rejoin(node, query, false, deadlineNanos)
-              .handle(
-                  (answer, failure) -> {
-                    Status status = failure == null ? Status.OK : Status.fromThrowable(failure);
-                    if (status.getCode() == Status.Code.UNAVAILABLE) {
-                      unreachable.add(node.id());
-                    }
-                    return arrived.add(new Reply(node.id(), answer, status));
-                  });
+              .handle((answer, failure) -> {
+                Status status = failure == null ? Status.OK : Status.fromThrowable(failure);
+                if (status.getCode() == Status.Code.UNAVAILABLE) {
+                  unreachable.add(node.id());
+                }
+                return arrived.add(new Reply(node.id(), answer, status));
+              });
     }
     List<Reply> replies = new ArrayList<>();
     while (replies.size() < nodes.size()) {

@@ -76,18 +76,17 @@ final class PeerWitness implements Witness {
     return parts
         .channels()
         .inquire(node, BelongingRequest.newBuilder(), deadlineNanos)
-        .handle(
-            (answer, failure) -> {
-              Optional<Participant> found =
-                  Optional.ofNullable(answer)
-                      .filter(it -> MoveRecorder.instance(it).raftId().equals(raftId))
-                      .filter(it -> it.getProcess() == asker || MoveRecorder.takesPart(raft, it))
-                      .map(it -> new Participant(it.getProcess(), last(it)));
-              if (!suspectAt.isEmpty() && found.filter(it -> it.id() == asker).isEmpty()) {
-                copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
-              }
-              return found;
-            });
+        .handle((answer, failure) -> {
+          Optional<Participant> found =
+              Optional.ofNullable(answer)
+                  .filter(it -> MoveRecorder.instance(it).raftId().equals(raftId))
+                  .filter(it -> it.getProcess() == asker || MoveRecorder.takesPart(raft, it))
+                  .map(it -> new Participant(it.getProcess(), last(it)));
+          if (!suspectAt.isEmpty() && found.filter(it -> it.id() == asker).isEmpty()) {
+            copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
+          }
+          return found;
+        });
   }
 
   static LogPosition last(BelongingResponse answer) {

@@ -90,15 +90,14 @@ public final class PlaceClaim {
     addresses(peer)
         .filter(node -> node.id().equals(settings.selfId()))
         .findAny()
-        .ifPresent(
-            old ->
-                report(
-                    peer,
-                    ("the cluster has another address for it, %s, and the leader has not answered"
-                            + " its request to change that. Check that this node can reach the"
-                            + " leader. A leader of release 1.1.0 or earlier cannot change it:"
-                            + " upgrade the cluster, or replace this node under a new id")
-                        .formatted(old.api())));
+        .ifPresent(old ->
+            report(
+                peer,
+                ("the cluster has another address for it, %s, and the leader has not answered"
+                        + " its request to change that. Check that this node can reach the"
+                        + " leader. A leader of release 1.1.0 or earlier cannot change it:"
+                        + " upgrade the cluster, or replace this node under a new id")
+                    .formatted(old.api())));
   }
 
   private void report(BelongingResponse from, String obstacle) {

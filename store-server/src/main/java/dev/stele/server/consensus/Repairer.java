@@ -194,15 +194,13 @@ final class Repairer implements Membership.Repairs {
         .map(NodeAddress::id)
         .filter(id -> now.alive().contains(id) && cluster.movedAt(id) < cluster.movedAt(now.self()))
         .min(Comparator.comparingLong(cluster::movedAt))
-        .ifPresent(
-            id -> {
-              LOG.atWarn()
-                  .addKeyValue("node", now.self())
-                  .log("transferring leadership to {}, because {} refuses this node", id, refuser);
-              CompletableFuture<Outcome> unused =
-                  changes.change(
-                      new Membership.Transfer(id), ticker.nanos() + ASK_TIMEOUT.toNanos());
-            });
+        .ifPresent(id -> {
+          LOG.atWarn()
+              .addKeyValue("node", now.self())
+              .log("transferring leadership to {}, because {} refuses this node", id, refuser);
+          CompletableFuture<Outcome> unused =
+              changes.change(new Membership.Transfer(id), ticker.nanos() + ASK_TIMEOUT.toNanos());
+        });
   }
 
   private Optional<String> obstacle(boolean chosen) {

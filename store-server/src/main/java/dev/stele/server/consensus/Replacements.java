@@ -90,9 +90,8 @@ final class Replacements {
 
   private CompletableFuture<Optional<Instance>> rival(NodeAddress old) {
     return ask(old)
-        .handle(
-            (answer, failure) ->
-                Optional.ofNullable(answer).filter(moves::mayTakePart).map(MoveRecorder::instance));
+        .handle((answer, failure) ->
+            Optional.ofNullable(answer).filter(moves::mayTakePart).map(MoveRecorder::instance));
   }
 
   private static String unreached(NodeAddress node, Throwable failure) {

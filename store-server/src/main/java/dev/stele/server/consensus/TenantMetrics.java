@@ -52,15 +52,14 @@ final class TenantMetrics {
     shown = now;
     List<Row<?>> usages = new ArrayList<>();
     List<Row<?>> limits = new ArrayList<>();
-    now.forEach(
-        (name, tenant) -> {
-          for (Quota quota : Quota.STORED) {
-            usages.add(Row.of(tags(name, quota), () -> usageOf(name, quota)));
-          }
-          for (Quota quota : tenant.limits().keySet()) {
-            limits.add(Row.of(tags(name, quota), () -> limitOf(name, quota)));
-          }
-        });
+    now.forEach((name, tenant) -> {
+      for (Quota quota : Quota.STORED) {
+        usages.add(Row.of(tags(name, quota), () -> usageOf(name, quota)));
+      }
+      for (Quota quota : tenant.limits().keySet()) {
+        limits.add(Row.of(tags(name, quota), () -> limitOf(name, quota)));
+      }
+    });
     usage.register(usages, false);
     limit.register(limits, false);
   }

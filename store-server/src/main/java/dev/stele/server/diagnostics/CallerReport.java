@@ -159,10 +159,9 @@ final class CallerReport {
 
   private List<String> lost(Duration period, Permissions now) {
     return history.lost().within(period, now).entrySet().stream()
-        .map(
-            each ->
-                "%s may have used what it lost within the period: %s"
-                    .formatted(each.getKey(), some(each.getValue().stream())))
+        .map(each ->
+            "%s may have used what it lost within the period: %s"
+                .formatted(each.getKey(), some(each.getValue().stream())))
         .toList();
   }
 

@@ -49,12 +49,10 @@ final class ClientTable {
 
   /** Adds the memory that is charged to identities, and not to their connections. */
   void addMemory(Map<String, Long> byCaller) {
-    groups.replaceAll(
-        (key, client) ->
-            client.toBuilder()
-                .setMemoryBytes(
-                    client.getMemoryBytes() + byCaller.getOrDefault(client.getCaller(), 0L))
-                .build());
+    groups.replaceAll((key, client) ->
+        client.toBuilder()
+            .setMemoryBytes(client.getMemoryBytes() + byCaller.getOrDefault(client.getCaller(), 0L))
+            .build());
   }
 
   /** This node's connections, merged with the lists of other nodes. */

@@ -104,11 +104,10 @@ final class ClusterRules {
     boolean hasLeader =
         nodes.stream()
             .map(Inspection::status)
-            .anyMatch(
-                status ->
-                    status.getHealthy()
-                        || status.getRole() == NodeStatus.Role.LEADER
-                        || status.getDetail().contains(LeaderLink.CANNOT_CALL));
+            .anyMatch(status ->
+                status.getHealthy()
+                    || status.getRole() == NodeStatus.Role.LEADER
+                    || status.getDetail().contains(LeaderLink.CANNOT_CALL));
     if (!hasLeader) {
       quorum(voters);
     }
@@ -224,11 +223,9 @@ final class ClusterRules {
         .map(Duration::ofSeconds)
         .min(Comparator.naturalOrder())
         .filter(age -> age.compareTo(BACKUP_MAX_AGE) > 0)
-        .ifPresent(
-            age ->
-                found.add(
-                    Problem.BACKUP_OLD,
-                    "the last full backup was " + age.toHours() + " hours ago"));
+        .ifPresent(age ->
+            found.add(
+                Problem.BACKUP_OLD, "the last full backup was " + age.toHours() + " hours ago"));
   }
 
   private void settings() {

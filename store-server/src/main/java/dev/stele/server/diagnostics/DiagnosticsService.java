@@ -125,12 +125,11 @@ public final class DiagnosticsService {
     return result(
         findings
             .get()
-            .thenApply(
-                all ->
-                    FindingsResponse.newBuilder()
-                        .setHeader(headers.current())
-                        .addAllFindings(all)
-                        .build()));
+            .thenApply(all ->
+                FindingsResponse.newBuilder()
+                    .setHeader(headers.current())
+                    .addAllFindings(all)
+                    .build()));
   }
 
   public CompletableFuture<CallResult<InspectResponse>> inspect(Call call, InspectRequest request) {
@@ -220,12 +219,11 @@ public final class DiagnosticsService {
                     .mapToObj(i -> NodeInspector.missing(nodes.get(i), answers.get(i)))
                     .toList());
     return result(NodeInspector.all(asked).thenApplyAsync(respond, requests.readers()))
-        .whenComplete(
-            (response, thrown) -> {
-              if (isLimited) {
-                lists.giveBack(share);
-              }
-            });
+        .whenComplete((response, thrown) -> {
+          if (isLimited) {
+            lists.giveBack(share);
+          }
+        });
   }
 
   public CompletableFuture<CallResult<CheckStepResponse>> checkStep(
@@ -317,22 +315,17 @@ public final class DiagnosticsService {
     }
     return result(
         dump.get()
-            .thenApply(
-                files ->
-                    DumpResponse.newBuilder()
-                        .setHeader(headers.current())
-                        .addAllFiles(files)
-                        .build()));
+            .thenApply(files ->
+                DumpResponse.newBuilder().setHeader(headers.current()).addAllFiles(files).build()));
   }
 
   private <R> CompletableFuture<CallResult<R>> result(CompletableFuture<R> response) {
     return response
         .<CallResult<R>>thenApply(CallResult.Given::new)
-        .exceptionallyCompose(
-            thrown ->
-                thrown.getCause() instanceof RejectedExecutionException
-                    ? CallResult.<R>now(overloaded("too many reads are queued"))
-                    : CompletableFuture.failedFuture(thrown));
+        .exceptionallyCompose(thrown ->
+            thrown.getCause() instanceof RejectedExecutionException
+                ? CallResult.<R>now(overloaded("too many reads are queued"))
+                : CompletableFuture.failedFuture(thrown));
   }
 
   private Failure overloaded(String message) {

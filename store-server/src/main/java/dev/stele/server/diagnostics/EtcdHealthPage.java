@@ -66,12 +66,9 @@ public final class EtcdHealthPage implements Route.Resource {
           context
               .readIndex()
               .linearizable(context.ticker().nanos() + TIMEOUT.toNanos())
-              .thenApply(
-                  read ->
-                      health(
-                          read instanceof ReadIndex.Denied denied
-                              ? denied.message()
-                              : storeProblem()));
+              .thenApply(read ->
+                  health(
+                      read instanceof ReadIndex.Denied denied ? denied.message() : storeProblem()));
     }
     return probe;
   }

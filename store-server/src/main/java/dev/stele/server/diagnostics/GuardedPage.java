@@ -101,15 +101,14 @@ public final class GuardedPage implements Route.Resource {
     }
     return tokens
         .caller(token.get(), from, context.ticker().nanos() + TOKEN_TIMEOUT.toNanos())
-        .thenCompose(
-            shown ->
-                shown instanceof TokenCallers.Refused refused
-                    ? refuse(refused.failure())
-                    : show(
-                        head,
-                        shown instanceof TokenCallers.Known known
-                            ? known.caller()
-                            : head.connection().client().caller()));
+        .thenCompose(shown ->
+            shown instanceof TokenCallers.Refused refused
+                ? refuse(refused.failure())
+                : show(
+                    head,
+                    shown instanceof TokenCallers.Known known
+                        ? known.caller()
+                        : head.connection().client().caller()));
   }
 
   private static CompletableFuture<Reply> refuse(Failure failure) {

@@ -72,13 +72,11 @@ final class NodeInspector {
   CompletableFuture<InspectResponse> inspect() {
     long beganNanos = context.ticker().nanos();
     return own.get()
-        .thenApply(
-            response ->
-                response.toBuilder()
-                    .setTookMillis(
-                        TimeUnit.NANOSECONDS.toMillis(context.ticker().nanos() - beganNanos))
-                    .setTimeMillis(System.currentTimeMillis())
-                    .build());
+        .thenApply(response ->
+            response.toBuilder()
+                .setTookMillis(TimeUnit.NANOSECONDS.toMillis(context.ticker().nanos() - beganNanos))
+                .setTimeMillis(System.currentTimeMillis())
+                .build());
   }
 
   private CompletableFuture<InspectResponse> probeAndRead() {
@@ -95,9 +93,8 @@ final class NodeInspector {
 
   private CompletableFuture<Optional<MissingNode>> probe(NodeAddress node) {
     return PeerProbe.send(context, peers, node, PROBE_TIMEOUT)
-        .thenApply(
-            down ->
-                down.map(why -> MissingNode.newBuilder().setId(node.id()).setDetail(why).build()));
+        .thenApply(down ->
+            down.map(why -> MissingNode.newBuilder().setId(node.id()).setDetail(why).build()));
   }
 
   private InspectResponse read(List<MissingNode> unreachable, List<NodeStatus> relays) {
@@ -118,12 +115,11 @@ final class NodeInspector {
           .setPeer(node.raft())
           .setLearner(learners.contains(node));
     }
-    settings.forEach(
-        (key, value) -> {
-          if (isShared(key)) {
-            response.addSettingsBuilder().setKey(key).setValue(value);
-          }
-        });
+    settings.forEach((key, value) -> {
+      if (isShared(key)) {
+        response.addSettingsBuilder().setKey(key).setValue(value);
+      }
+    });
     readings.addTo(response);
     return response.build();
   }
@@ -147,23 +143,21 @@ final class NodeInspector {
           ask(node, INSPECT_TIMEOUT, (stub, observer) -> stub.inspect(request, observer));
       asked.put(
           node.id(),
-          answered.thenAccept(
-              answer ->
-                  answer
-                      .response()
-                      .ifPresentOrElse(add, () -> failures.put(node.id(), answer.whyNot()))));
+          answered.thenAccept(answer ->
+              answer
+                  .response()
+                  .ifPresentOrElse(add, () -> failures.put(node.id(), answer.whyNot()))));
     }
     return inspect()
-        .thenCompose(
-            response -> {
-              add.accept(response);
-              // A node that failed the probe is not worth a longer wait.
-              for (MissingNode node : response.getUnreachableList()) {
-                asked.remove(node.getId());
-                failures.put(node.getId(), node.getDetail());
-              }
-              return all(List.copyOf(asked.values()));
-            })
+        .thenCompose(response -> {
+          add.accept(response);
+          // A node that failed the probe is not worth a longer wait.
+          for (MissingNode node : response.getUnreachableList()) {
+            asked.remove(node.getId());
+            failures.put(node.getId(), node.getDetail());
+          }
+          return all(List.copyOf(asked.values()));
+        })
         .thenApplyAsync(done -> Doctor.findings(List.copyOf(inspections), failures), readers);
   }
 

@@ -100,13 +100,11 @@ final class NodeRules {
       found.at(node, Problem.OVERLOAD, queued + " writes are queued");
     }
     node.byLabel(Measure.REJECTED)
-        .forEach(
-            (reason, count) -> {
-              if (count >= MANY && LIMIT_REASONS.contains(reason)) {
-                found.at(
-                    node, Problem.OVERLOAD, count + " rejections with " + reason + node.window());
-              }
-            });
+        .forEach((reason, count) -> {
+          if (count >= MANY && LIMIT_REASONS.contains(reason)) {
+            found.at(node, Problem.OVERLOAD, count + " rejections with " + reason + node.window());
+          }
+        });
   }
 
   private static void memory(Inspection node, Observations found) {
@@ -159,16 +157,15 @@ final class NodeRules {
     }
     Map<String, Long> limits = node.byLabel(Measure.FACTS_LIMIT);
     node.byLabel(Measure.FACTS)
-        .forEach(
-            (kind, facts) -> {
-              long limit = limits.getOrDefault(kind, 0L);
-              if (exceeds(facts, limit, QUOTA_SHARE)) {
-                found.quota(
-                    Problem.KIND_FULL,
-                    "kind " + kind + " has " + facts + " of " + limit + " facts",
-                    facts >= limit);
-              }
-            });
+        .forEach((kind, facts) -> {
+          long limit = limits.getOrDefault(kind, 0L);
+          if (exceeds(facts, limit, QUOTA_SHARE)) {
+            found.quota(
+                Problem.KIND_FULL,
+                "kind " + kind + " has " + facts + " of " + limit + " facts",
+                facts >= limit);
+          }
+        });
   }
 
   private static boolean exceeds(long used, long limit, double share) {

@@ -79,18 +79,17 @@ final class Observations {
 
   List<Finding> findings() {
     List<Finding> findings = new ArrayList<>();
-    evidence.forEach(
-        (problem, all) -> {
-          int more = all.size() - SHOWN_MAX;
-          String shown = all.stream().limit(SHOWN_MAX).collect(Collectors.joining("; "));
-          Finding finding =
-              problem.finding(
-                  affected.get(problem), more > 0 ? shown + "; and " + more + " more" : shown);
-          findings.add(
-              atLimit.contains(problem)
-                  ? finding.toBuilder().setSummary(problem.summaryAtLimit()).build()
-                  : withAdvice(problem, finding));
-        });
+    evidence.forEach((problem, all) -> {
+      int more = all.size() - SHOWN_MAX;
+      String shown = all.stream().limit(SHOWN_MAX).collect(Collectors.joining("; "));
+      Finding finding =
+          problem.finding(
+              affected.get(problem), more > 0 ? shown + "; and " + more + " more" : shown);
+      findings.add(
+          atLimit.contains(problem)
+              ? finding.toBuilder().setSummary(problem.summaryAtLimit()).build()
+              : withAdvice(problem, finding));
+    });
     return findings;
   }
 }

@@ -145,11 +145,10 @@ final class Readings {
     long now = ticker.nanos();
     Sample oldest = samples.getFirst();
     counts()
-        .forEach(
-            (series, count) -> {
-              long since = Math.max(0, count - oldest.counts().getOrDefault(series, 0L));
-              response.addReadings(series.measure().of(series.label(), since));
-            });
+        .forEach((series, count) -> {
+          long since = Math.max(0, count - oldest.counts().getOrDefault(series, 0L));
+          response.addReadings(series.measure().of(series.label(), since));
+        });
     boolean scrubFailed = failedScrubs > 0 && now - failedScrubNanos < SCRUBS_NANOS;
     response
         .setWindowMillis(TimeUnit.NANOSECONDS.toMillis(now - oldest.nanos()))

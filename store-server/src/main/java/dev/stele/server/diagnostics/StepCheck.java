@@ -90,13 +90,12 @@ final class StepCheck {
       Step step, Map<String, CompletableFuture<PeerAnswer<CallersResponse>>> answers) {
     Map<String, CallersResponse> reports = new TreeMap<>();
     Map<String, String> failures = new TreeMap<>();
-    answers.forEach(
-        (id, done) -> {
-          PeerAnswer<CallersResponse> answer = done.join();
-          answer
-              .response()
-              .ifPresentOrElse(it -> reports.put(id, it), () -> failures.put(id, answer.whyNot()));
-        });
+    answers.forEach((id, done) -> {
+      PeerAnswer<CallersResponse> answer = done.join();
+      answer
+          .response()
+          .ifPresentOrElse(it -> reports.put(id, it), () -> failures.put(id, answer.whyNot()));
+    });
     return CheckStepResponse.newBuilder()
         .addAllFindings(StepRules.findings(step, reports, failures))
         .addAllChecked(reports.keySet());

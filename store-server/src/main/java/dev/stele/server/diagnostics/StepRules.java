@@ -39,15 +39,14 @@ final class StepRules {
         step == Step.ENFORCE ? Problem.UNAUTHORIZED_CALLERS : Problem.PLAINTEXT_CALLERS;
     Map<String, CallersResponse> sorted = new TreeMap<>(reports);
     Map<String, String> unknown = new TreeMap<>(failures);
-    sorted.forEach(
-        (id, report) -> {
-          rules.add(Problem.PLAINTEXT_PEERS, id, report.getPeersList());
-          rules.add(refused, id, report.getCallersList());
-          rules.add(Problem.CALLERS_UNKNOWN, id, report.getGapsList());
-          report.getServersList().stream()
-              .filter(server -> !reports.containsKey(server))
-              .forEach(server -> unknown.putIfAbsent(server, "left the cluster within the period"));
-        });
+    sorted.forEach((id, report) -> {
+      rules.add(Problem.PLAINTEXT_PEERS, id, report.getPeersList());
+      rules.add(refused, id, report.getCallersList());
+      rules.add(Problem.CALLERS_UNKNOWN, id, report.getGapsList());
+      report.getServersList().stream()
+          .filter(server -> !reports.containsKey(server))
+          .forEach(server -> unknown.putIfAbsent(server, "left the cluster within the period"));
+    });
     // The leader checks a write, but only the node that the client called knows its address.
     if (reports.values().stream().anyMatch(CallersResponse::getRefusesAnonymous)) {
       sorted.forEach((id, report) -> rules.add(refused, id, report.getAnonymousList()));
@@ -65,15 +64,14 @@ final class StepRules {
 
   private List<Finding> all() {
     List<Finding> findings = new ArrayList<>();
-    evidence.forEach(
-        (problem, lines) -> {
-          int more = lines.size() - LINES_MAX;
-          String shown = String.join("; ", more > 0 ? lines.subList(0, LINES_MAX) : lines);
-          findings.add(
-              problem.finding(
-                  affected.getOrDefault(problem, Set.of()),
-                  more > 0 ? shown + "; and " + more + " more" : shown));
-        });
+    evidence.forEach((problem, lines) -> {
+      int more = lines.size() - LINES_MAX;
+      String shown = String.join("; ", more > 0 ? lines.subList(0, LINES_MAX) : lines);
+      findings.add(
+          problem.finding(
+              affected.getOrDefault(problem, Set.of()),
+              more > 0 ? shown + "; and " + more + " more" : shown));
+    });
     return findings;
   }
 }

@@ -122,14 +122,13 @@ final class StateComparer {
   }
 
   private Duration cleared(Finding finding) {
-    suspicion.ifPresent(
-        before ->
-            LOG.atWarn()
-                .addKeyValue("node", self)
-                .addKeyValue("index", before.index())
-                .addKeyValue("first", before.finding().why())
-                .addKeyValue("then", finding)
-                .log("a state hash mismatch at index {} did not recur", before.index()));
+    suspicion.ifPresent(before ->
+        LOG.atWarn()
+            .addKeyValue("node", self)
+            .addKeyValue("index", before.index())
+            .addKeyValue("first", before.finding().why())
+            .addKeyValue("then", finding)
+            .log("a state hash mismatch at index {} did not recur", before.index()));
     suspicion = Optional.empty();
     return PAUSE;
   }
@@ -226,11 +225,10 @@ final class StateComparer {
 
     private static String text(Map<Long, Set<String>> groups) {
       return groups.entrySet().stream()
-          .map(
-              group ->
-                  HexFormat.of().toHexDigits(group.getKey())
-                      + " at "
-                      + String.join(", ", group.getValue()))
+          .map(group ->
+              HexFormat.of().toHexDigits(group.getKey())
+                  + " at "
+                  + String.join(", ", group.getValue()))
           .collect(Collectors.joining("; "));
     }
   }

@@ -160,12 +160,11 @@ final class LeaderLeases {
     List<GrantedLease> added = new ArrayList<>();
     long before = time.now();
     loadedRevision =
-        source.load(
-            holding ->
-                leases
-                    .find(new LeaseRef(holding.name(), holding.token()))
-                    .ifPresentOrElse(
-                        held -> held.missing(false), () -> added.add(grant(holding, before))));
+        source.load(holding ->
+            leases
+                .find(new LeaseRef(holding.name(), holding.token()))
+                .ifPresentOrElse(
+                    held -> held.missing(false), () -> added.add(grant(holding, before))));
     // The timers start only now: a lease may have been acquired while this thread waited for the
     // store.
     long now = time.now();

@@ -158,25 +158,23 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     Waiter waiter = new Waiter(name, tag, setup.ticker().nanos() - waited, deadlineNanos);
     submit(() -> lessor.join(waiter));
     CompletableFuture<Turn> unused =
-        waiter.whenComplete(
-            (given, cancelled) -> {
-              if (cancelled != null) {
-                submit(() -> lessor.leave(waiter));
-              }
-            });
+        waiter.whenComplete((given, cancelled) -> {
+          if (cancelled != null) {
+            submit(() -> lessor.leave(waiter));
+          }
+        });
     return waiter;
   }
 
   @Override
   public Optional<Turn.Yours> tryTurn(String name, Optional<SessionTag> tag, long deadlineNanos) {
     Waiter waiter = new Waiter(name, tag, setup.ticker().nanos(), deadlineNanos);
-    tryHere(
-        () -> {
-          waiters.incrementAndGet();
-          if (!lessor.joinIfFree(waiter)) {
-            waiters.decrementAndGet();
-          }
-        });
+    tryHere(() -> {
+      waiters.incrementAndGet();
+      if (!lessor.joinIfFree(waiter)) {
+        waiters.decrementAndGet();
+      }
+    });
     return waiter.getNow(null) instanceof Turn.Yours yours ? Optional.of(yours) : Optional.empty();
   }
 

@@ -56,12 +56,11 @@ final class LeaseWaitQueues {
     }
     queue
         .takeEarlierTry(waiter)
-        .ifPresent(
-            earlier -> {
-              byDeadline.remove(earlier);
-              waiter.succeed(earlier);
-              effects.answer(earlier, new Turn.Replaced());
-            });
+        .ifPresent(earlier -> {
+          byDeadline.remove(earlier);
+          waiter.succeed(earlier);
+          effects.answer(earlier, new Turn.Replaced());
+        });
     if (queue.length() >= LeaseRequests.MAX_WAITERS) {
       effects.answer(waiter, new Turn.Full());
       return;

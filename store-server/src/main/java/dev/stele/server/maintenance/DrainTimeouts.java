@@ -278,11 +278,10 @@ final class DrainTimeouts implements LeaderTask {
       CompletableFuture<Void> unused =
           log.propose(
                   CallerCommand.of(Principal.STORE, end, store.meta()), now + DEADLINE.toNanos())
-              .thenAccept(
-                  proposal -> {
-                    outcomes.add(new Outcome(drain, proposal));
-                    wake.run();
-                  });
+              .thenAccept(proposal -> {
+                outcomes.add(new Outcome(drain, proposal));
+                wake.run();
+              });
     }
 
     private boolean takeOutcomes(long now) {

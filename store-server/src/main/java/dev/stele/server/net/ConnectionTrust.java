@@ -42,12 +42,11 @@ public final class ConnectionTrust {
                 if (ssl != null) {
                   Future<?> unused =
                       ssl.handshakeFuture()
-                          .addListener(
-                              ended -> {
-                                if (ended.isSuccess()) {
-                                  monitor(channel, tls, ssl.engine());
-                                }
-                              });
+                          .addListener(ended -> {
+                            if (ended.isSuccess()) {
+                              monitor(channel, tls, ssl.engine());
+                            }
+                          });
                   context.pipeline().remove(this);
                 }
                 context.fireChannelRead(message);

@@ -64,10 +64,9 @@ public final class DnsMonitor implements AutoCloseable {
     return membership
         .relay()
         .map(relay -> relay.addresses().stream())
-        .orElseGet(
-            () ->
-                Stream.concat(roster.nodes().stream(), relays.get().stream())
-                    .flatMap(node -> Stream.of(node.api(), node.raft())))
+        .orElseGet(() ->
+            Stream.concat(roster.nodes().stream(), relays.get().stream())
+                .flatMap(node -> Stream.of(node.api(), node.raft())))
         .filter(address -> address.contains(":"))
         .map(address -> address.substring(0, address.lastIndexOf(':')))
         .distinct()

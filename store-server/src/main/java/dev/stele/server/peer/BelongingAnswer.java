@@ -91,10 +91,9 @@ final class BelongingAnswer {
         .get()
         .witness()
         .callBack(raftId, request.getProcess(), request.getSuspectAt())
-        .thenAccept(
-            found ->
-                response.setCallBack(
-                    found.map(BelongingAnswer::encode).orElse(Sighting.getDefaultInstance())));
+        .thenAccept(found ->
+            response.setCallBack(
+                found.map(BelongingAnswer::encode).orElse(Sighting.getDefaultInstance())));
   }
 
   private static NodeAddress movedTo(BelongingRequest request, String caller) {
@@ -264,9 +263,8 @@ final class BelongingAnswer {
     return context
         .peerQueries()
         .confirmedIndex(call.deadlineNanos())
-        .thenApply(
-            answer ->
-                response.setObjection(
-                    answer instanceof PeerQueries.NotConfirmed no ? no.message() : ""));
+        .thenApply(answer ->
+            response.setObjection(
+                answer instanceof PeerQueries.NotConfirmed no ? no.message() : ""));
   }
 }

@@ -50,14 +50,13 @@ public final class ClusterAlarms {
   /** Waits for an election, as etcd does. Empty if no leader responds before the deadline. */
   public CompletableFuture<Optional<Raised>> await(long deadlineNanos) {
     return within(PROBE_NANOS)
-        .thenCompose(
-            raised ->
-                raised.isPresent()
-                    ? CompletableFuture.completedFuture(raised)
-                    : context
-                        .readIndex()
-                        .linearizable(deadlineNanos)
-                        .thenCompose(any -> within(deadlineNanos - context.ticker().nanos())));
+        .thenCompose(raised ->
+            raised.isPresent()
+                ? CompletableFuture.completedFuture(raised)
+                : context
+                    .readIndex()
+                    .linearizable(deadlineNanos)
+                    .thenCompose(any -> within(deadlineNanos - context.ticker().nanos())));
   }
 
   /** For probes, which cannot wait: if no leader responds soon, the last response counts. */
@@ -115,12 +114,11 @@ public final class ClusterAlarms {
         NodeRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
     return peers
         .<NodeResponse>ask(leader, ASK_TIMEOUT, (stub, observer) -> stub.node(request, observer))
-        .thenApply(
-            answer ->
-                answer
-                    .response()
-                    .filter(node -> node.getStatus().getRole() == NodeStatus.Role.LEADER)
-                    .map(this::remember));
+        .thenApply(answer ->
+            answer
+                .response()
+                .filter(node -> node.getStatus().getRole() == NodeStatus.Role.LEADER)
+                .map(this::remember));
   }
 
   private Raised remember(NodeResponse leader) {

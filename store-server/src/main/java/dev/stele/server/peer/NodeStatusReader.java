@@ -68,11 +68,10 @@ public final class NodeStatusReader implements PeerStateHashes {
   public CompletableFuture<PeerAnswer<NodeResponse>> read(NodeAddress node, long deadlineNanos) {
     if (node.id().equals(context.selfId())) {
       return readOwn()
-          .thenApply(
-              answer ->
-                  answer instanceof CallResult.Given<NodeResponse> given
-                      ? PeerAnswer.of(given.message())
-                      : PeerAnswer.none("too busy to report its status"));
+          .thenApply(answer ->
+              answer instanceof CallResult.Given<NodeResponse> given
+                  ? PeerAnswer.of(given.message())
+                  : PeerAnswer.none("too busy to report its status"));
     }
     NodeRequest request =
         NodeRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
@@ -85,14 +84,12 @@ public final class NodeStatusReader implements PeerStateHashes {
     List<CompletableFuture<NodeStatus>> asked =
         new RelayRoster(context)
             .list().stream()
-                .map(
-                    relay ->
-                        read(relay, deadlineNanos)
-                            .thenApply(
-                                answer ->
-                                    status(relay, answer, committed).toBuilder()
-                                        .setId(relay.id().substring(PeerIdentity.RELAY.length()))
-                                        .build()))
+                .map(relay ->
+                    read(relay, deadlineNanos)
+                        .thenApply(answer ->
+                            status(relay, answer, committed).toBuilder()
+                                .setId(relay.id().substring(PeerIdentity.RELAY.length()))
+                                .build()))
                 .toList();
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
         .thenApply(all -> asked.stream().map(CompletableFuture::join).toList());
@@ -180,9 +177,8 @@ public final class NodeStatusReader implements PeerStateHashes {
     context
         .alarms()
         .raised()
-        .forEach(
-            (alarm, why) ->
-                status.addAlarms(NodeAlarm.newBuilder().setName(alarm.name()).setDetail(why)));
+        .forEach((alarm, why) ->
+            status.addAlarms(NodeAlarm.newBuilder().setName(alarm.name()).setDetail(why)));
     context.node(context.selfId()).ifPresent(self -> addresses(self, status));
     NodeResponse.Builder response = NodeResponse.newBuilder();
     context

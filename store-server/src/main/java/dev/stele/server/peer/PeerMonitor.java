@@ -138,11 +138,10 @@ public final class PeerMonitor {
     CompletableFuture<?> unused =
         statuses
             .read(node)
-            .whenComplete(
-                (answer, never) -> {
-                  asked.remove(node.id());
-                  answer.response().ifPresent(response -> answered(node.id(), response));
-                });
+            .whenComplete((answer, never) -> {
+              asked.remove(node.id());
+              answer.response().ifPresent(response -> answered(node.id(), response));
+            });
   }
 
   private void answered(String node, NodeResponse response) {

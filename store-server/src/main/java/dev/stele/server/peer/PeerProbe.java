@@ -34,10 +34,9 @@ public final class PeerProbe {
     return peers
         .<ConfirmTermResponse>ask(
             node, timeout, (stub, observer) -> stub.confirmTerm(request, observer))
-        .thenApply(
-            answer ->
-                answer.response().isPresent() || answer.whyNot().contains(PeerService.DOES_NOT_VOTE)
-                    ? Optional.empty()
-                    : Optional.of(answer.whyNot()));
+        .thenApply(answer ->
+            answer.response().isPresent() || answer.whyNot().contains(PeerService.DOES_NOT_VOTE)
+                ? Optional.empty()
+                : Optional.of(answer.whyNot()));
   }
 }

@@ -108,9 +108,8 @@ public final class PeerService {
     return context
         .peerQueries()
         .stateHash(request.getIndex(), call.deadlineNanos())
-        .thenApply(
-            answer ->
-                new CallResult.Given<>(message(answer).toBuilder().setCorrupt(corrupt).build()));
+        .thenApply(answer ->
+            new CallResult.Given<>(message(answer).toBuilder().setCorrupt(corrupt).build()));
   }
 
   private boolean hasSameHistory(StateHashRequest request) {

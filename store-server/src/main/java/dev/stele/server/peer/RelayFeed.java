@@ -99,14 +99,13 @@ public final class RelayFeed {
     return context
         .readIndex()
         .linearizable(context.ticker().nanos() + CONFIRM.toNanos())
-        .thenCompose(
-            admission ->
-                await(
-                    feed,
-                    request,
-                    admission instanceof ReadIndex.Admitted
-                        ? OptionalLong.of(feed.applied())
-                        : OptionalLong.empty()));
+        .thenCompose(admission ->
+            await(
+                feed,
+                request,
+                admission instanceof ReadIndex.Admitted
+                    ? OptionalLong.of(feed.applied())
+                    : OptionalLong.empty()));
   }
 
   private CompletableFuture<CallResult<EntriesResponse>> await(

@@ -108,9 +108,8 @@ public final class RelayRoster {
         call.source()
             .peer()
             .filter(PeerIdentity::isRelay)
-            .orElseThrow(
-                () ->
-                    new RefusedException(Reason.FORBIDDEN, "", "only relays may call this method"))
+            .orElseThrow(() ->
+                new RefusedException(Reason.FORBIDDEN, "", "only relays may call this method"))
             .substring(PeerIdentity.RELAY.length());
     if (context.node(id).isPresent()) {
       throw new RefusedException(
@@ -154,13 +153,11 @@ public final class RelayRoster {
     return context
         .leases()
         .renew(lease, call.deadlineNanos())
-        .thenApply(
-            renewal ->
-                renewal instanceof Renewal.Renewed renewed
-                    ? granted(renewed.ttlMillis())
-                    : new CallResult.Failed<>(
-                        Failure.of(
-                            Reason.NO_QUORUM, "the leader could not renew the lease " + name)));
+        .thenApply(renewal ->
+            renewal instanceof Renewal.Renewed renewed
+                ? granted(renewed.ttlMillis())
+                : new CallResult.Failed<>(
+                    Failure.of(Reason.NO_QUORUM, "the leader could not renew the lease " + name)));
   }
 
   private CompletableFuture<CallResult<RegisterRelayResponse>> acquire(
@@ -185,16 +182,15 @@ public final class RelayRoster {
         .propose(
             CallerCommand.of(Principal.STORE, command, context.store().meta()),
             call.deadlineNanos())
-        .thenApply(
-            proposal -> {
-              if (!(proposal instanceof CommandLog.Proposal.Decided decided)) {
-                return new CallResult.Failed<>(
-                    Failure.of(Reason.NO_QUORUM, "the relay's lease was not committed"));
-              }
-              return decided.result() instanceof Refusal refusal
-                  ? new CallResult.Failed<>(Failure.of(refusal))
-                  : granted(ttlMillis);
-            });
+        .thenApply(proposal -> {
+          if (!(proposal instanceof CommandLog.Proposal.Decided decided)) {
+            return new CallResult.Failed<>(
+                Failure.of(Reason.NO_QUORUM, "the relay's lease was not committed"));
+          }
+          return decided.result() instanceof Refusal refusal
+              ? new CallResult.Failed<>(Failure.of(refusal))
+              : granted(ttlMillis);
+        });
   }
 
   private static CallResult<RegisterRelayResponse> granted(long ttlMillis) {

@@ -96,15 +96,14 @@ public final class RenewalForwarder {
    */
   public CompletableFuture<Renewal> renew(LeaseRef lease) {
     Pending pending = new Pending(lease, new CompletableFuture<>());
-    serial.execute(
-        () -> {
-          queued.add(pending);
-          if (upstream == null || upstream.batches.isEmpty()) {
-            send();
-          } else if (queued.size() == 1) {
-            sendSoon();
-          }
-        });
+    serial.execute(() -> {
+      queued.add(pending);
+      if (upstream == null || upstream.batches.isEmpty()) {
+        send();
+      } else if (queued.size() == 1) {
+        sendSoon();
+      }
+    });
     return pending.outcome();
   }
 
@@ -213,9 +212,8 @@ public final class RenewalForwarder {
           .store()
           .meta()
           .identity()
-          .ifPresent(
-              own ->
-                  request.getHeaderBuilder().setClusterId(own.clusterId()).setEpoch(own.epoch()));
+          .ifPresent(own ->
+              request.getHeaderBuilder().setClusterId(own.clusterId()).setEpoch(own.epoch()));
       Map<LeaseRef, List<Pending>> unanswered = new HashMap<>();
       for (Pending pending : renewals) {
         unanswered.computeIfAbsent(pending.lease(), lease -> new ArrayList<>(1)).add(pending);

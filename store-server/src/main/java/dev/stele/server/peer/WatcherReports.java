@@ -96,11 +96,10 @@ public final class WatcherReports {
               () -> changed.complete(null), call.remainingNanos() / 2, TimeUnit.NANOSECONDS);
       Subscription subscription = registry.whenChanged(seenVersion, () -> completeSoon(changed));
       CompletableFuture<Void> unused =
-          changed.whenComplete(
-              (done, thrown) -> {
-                end.cancel(false);
-                subscription.close();
-              });
+          changed.whenComplete((done, thrown) -> {
+            end.cancel(false);
+            subscription.close();
+          });
       call.onCancel(() -> changed.complete(null));
     } catch (RejectedExecutionException e) {
       // This node is stopping, and responds with its current state.
@@ -122,12 +121,10 @@ public final class WatcherReports {
       WatcherFilter filter, Set<String> names) {
     CompletableFuture<CallResult<WatchersResponse>> answer = new CompletableFuture<>();
     try {
-      readers.execute(
-          () ->
-              answer.complete(
-                  new CallResult.Given<>(
-                      WatcherMessages.response(
-                          registry.snapshot(), registry.start(), filter, names))));
+      readers.execute(() ->
+          answer.complete(
+              new CallResult.Given<>(
+                  WatcherMessages.response(registry.snapshot(), registry.start(), filter, names))));
     } catch (RejectedExecutionException e) {
       answer.complete(
           new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are queued")));

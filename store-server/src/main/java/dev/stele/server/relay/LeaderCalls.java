@@ -71,17 +71,16 @@ final class LeaderCalls implements BatchedReadIndex.LeaderQueries, AutoCloseable
     }
     renewal =
         register(leader.get(), false)
-            .whenComplete(
-                (response, failure) -> {
-                  if (failure != null) {
-                    problem = leader.get() + ": " + Status.fromThrowable(failure).getDescription();
-                  } else if (response.getTtlMillis() > 0) {
-                    // A tenth of the TTL allows for clocks that run at different rates.
-                    listedUntilNanos =
-                        sentNanos + TimeUnit.MILLISECONDS.toNanos(response.getTtlMillis() * 9 / 10);
-                    renewAtNanos = sentNanos + RENEW_EVERY.toNanos();
-                  }
-                });
+            .whenComplete((response, failure) -> {
+              if (failure != null) {
+                problem = leader.get() + ": " + Status.fromThrowable(failure).getDescription();
+              } else if (response.getTtlMillis() > 0) {
+                // A tenth of the TTL allows for clocks that run at different rates.
+                listedUntilNanos =
+                    sentNanos + TimeUnit.MILLISECONDS.toNanos(response.getTtlMillis() * 9 / 10);
+                renewAtNanos = sentNanos + RENEW_EVERY.toNanos();
+              }
+            });
   }
 
   private CompletableFuture<RegisterRelayResponse> register(String leader, boolean leave) {

@@ -246,14 +246,13 @@ final class LogFollower implements AutoCloseable {
         .filter(each -> each.getValue().isRefusal)
         .findFirst()
         .map(each -> new Outage(Outage.Kind.REFUSED, "cannot follow " + describe(each)))
-        .orElseGet(
-            () ->
-                new Outage(
-                    Outage.Kind.UNREACHABLE,
-                    "cannot follow any node: "
-                        + failures.entrySet().stream()
-                            .map(LogFollower::describe)
-                            .collect(Collectors.joining("; "))));
+        .orElseGet(() ->
+            new Outage(
+                Outage.Kind.UNREACHABLE,
+                "cannot follow any node: "
+                    + failures.entrySet().stream()
+                        .map(LogFollower::describe)
+                        .collect(Collectors.joining("; "))));
   }
 
   private static String describe(Map.Entry<String, PollException> failure) {

@@ -48,18 +48,17 @@ final class NodeSurvey implements AutoCloseable {
           .forEach(address -> ask(address, latest.getGroupId()));
     }
     List<NodeResponse> responses = new ArrayList<>();
-    asked.forEach(
-        (node, status) -> {
-          if (waits || status.isDone()) {
-            try {
-              responses.add(Uninterruptibles.getUninterruptibly(status));
-            } catch (ExecutionException unreachable) {
-              // Its last report stays in force.
-            }
-            node.close();
-            asked.remove(node);
-          }
-        });
+    asked.forEach((node, status) -> {
+      if (waits || status.isDone()) {
+        try {
+          responses.add(Uninterruptibles.getUninterruptibly(status));
+        } catch (ExecutionException unreachable) {
+          // Its last report stays in force.
+        }
+        node.close();
+        asked.remove(node);
+      }
+    });
     return responses;
   }
 

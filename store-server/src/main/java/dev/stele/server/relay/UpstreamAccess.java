@@ -121,14 +121,13 @@ final class UpstreamAccess {
 
   private static String lines(Map<String, Rules> byNode) {
     return byNode.entrySet().stream()
-        .map(
-            it ->
-                it.getKey()
-                    + " "
-                    + it.getValue().anonymous()
-                    + " "
-                    + it.getValue().clientCertAuth()
-                    + "\n")
+        .map(it ->
+            it.getKey()
+                + " "
+                + it.getValue().anonymous()
+                + " "
+                + it.getValue().clientCertAuth()
+                + "\n")
         .collect(Collectors.joining());
   }
 

@@ -160,12 +160,11 @@ public final class CallOrder {
     Last next = new Last(tag.sequence(), request, own);
     current.calls().put(key, next);
     CompletableFuture<T> unused =
-        own.whenComplete(
-            (result, thrown) -> {
-              if (thrown != null || !isFinal.test(result)) {
-                next.result = null;
-              }
-            });
+        own.whenComplete((result, thrown) -> {
+          if (thrown != null || !isFinal.test(result)) {
+            next.result = null;
+          }
+        });
     return Optional.of(own);
   }
 
@@ -174,11 +173,8 @@ public final class CallOrder {
     try {
       CompletableFuture<Boolean> unused =
           work.get()
-              .handle(
-                  (value, thrown) ->
-                      thrown == null
-                          ? result.complete(value)
-                          : result.completeExceptionally(thrown));
+              .handle((value, thrown) ->
+                  thrown == null ? result.complete(value) : result.completeExceptionally(thrown));
     } catch (RuntimeException e) {
       result.completeExceptionally(e);
       throw e;

@@ -116,16 +116,15 @@ public final class CallRights {
             subject,
             new Need.OfKey(Access.WRITE, lease.key()),
             () -> Access.WRITE.verb() + lease.key())
-        .or(
-            () ->
-                name.startsWith(EtcdKeys.LEASE_PREFIX)
-                    ? refusal(
-                        rights,
-                        EtcdLeaseRights.of(snapshot, caller, rights, name),
-                        subject,
-                        new Need.OfEtcdLease(caller.name(), name),
-                        () -> EtcdLeaseRights.missing(name))
-                    : Optional.empty());
+        .or(() ->
+            name.startsWith(EtcdKeys.LEASE_PREFIX)
+                ? refusal(
+                    rights,
+                    EtcdLeaseRights.of(snapshot, caller, rights, name),
+                    subject,
+                    new Need.OfEtcdLease(caller.name(), name),
+                    () -> EtcdLeaseRights.missing(name))
+                : Optional.empty());
   }
 
   private void require(Snapshot snapshot, Caller who, Access access, Key key, String field) {
@@ -208,10 +207,8 @@ public final class CallRights {
       Snapshot snapshot, Principal caller, Principal subject, Command write) {
     return new CallerCommand(caller, write)
         .objection(snapshot, subject)
-        .filter(
-            found ->
-                accesses.refuses(
-                    found.verdict(), subject, found.missing(), found.refusal()::message))
+        .filter(found ->
+            accesses.refuses(found.verdict(), subject, found.missing(), found.refusal()::message))
         .map(Objection::refusal);
   }
 

@@ -221,16 +221,15 @@ public final class LeaderCall<R> implements Runnable {
    */
   <T> void then(CompletableFuture<T> step, Consumer<T> next) {
     CompletableFuture<T> unused =
-        step.whenComplete(
-            (result, thrown) -> {
-              if (thrown instanceof CancellationException) {
-                fail(Reason.NO_QUORUM, "the client cancelled the call");
-              } else if (thrown != null) {
-                outcome.completeExceptionally(thrown);
-              } else {
-                attempt(() -> next.accept(result));
-              }
-            });
+        step.whenComplete((result, thrown) -> {
+          if (thrown instanceof CancellationException) {
+            fail(Reason.NO_QUORUM, "the client cancelled the call");
+          } else if (thrown != null) {
+            outcome.completeExceptionally(thrown);
+          } else {
+            attempt(() -> next.accept(result));
+          }
+        });
   }
 
   /** Runs {@code action}; if it throws, the caller still gets a response. */

@@ -109,12 +109,11 @@ final class PermissionWrites {
     return Permissions.NONE
         .after(new Fact(key, body, 1, Position.NONE, 1, Optional.empty()))
         .denial(author)
-        .map(
-            why ->
-                "would deny "
-                    + author.name()
-                    + ", who makes this call: replace its certificate or token first, or call as"
-                    + " another admin");
+        .map(why ->
+            "would deny "
+                + author.name()
+                + ", who makes this call: replace its certificate or token first, or call as"
+                + " another admin");
   }
 
   private static List<String> lines(Bytes body) {

@@ -138,16 +138,15 @@ public final class ReadExecutor {
     SingleRead<R> read = new SingleRead<>(call, consistency, step, answer);
     CompletableFuture<ReadIndex.Admission> unused =
         admission(call, consistency)
-            .whenComplete(
-                (admission, thrown) -> {
-                  if (thrown != null) {
-                    answer.completeExceptionally(thrown);
-                  } else if (admission instanceof ReadIndex.Denied denied) {
-                    answer.complete(new CallResult.Failed<>(failure(denied)));
-                  } else {
-                    execute(read, threads);
-                  }
-                });
+            .whenComplete((admission, thrown) -> {
+              if (thrown != null) {
+                answer.completeExceptionally(thrown);
+              } else if (admission instanceof ReadIndex.Denied denied) {
+                answer.complete(new CallResult.Failed<>(failure(denied)));
+              } else {
+                execute(read, threads);
+              }
+            });
     return answer;
   }
 
@@ -225,14 +224,13 @@ public final class ReadExecutor {
       CompletableFuture<CallResult<R>> unused =
           read.step()
               .begin(new CancellableSnapshot(snapshot, check))
-              .whenComplete(
-                  (given, thrown) -> {
-                    if (thrown == null) {
-                      answer.complete(given);
-                    } else {
-                      answer.completeExceptionally(thrown);
-                    }
-                  });
+              .whenComplete((given, thrown) -> {
+                if (thrown == null) {
+                  answer.complete(given);
+                } else {
+                  answer.completeExceptionally(thrown);
+                }
+              });
     } catch (TurnOverException e) {
       // Restart the read: keeping its partial result would keep its snapshot open, and the store
       // could not free what the snapshot pins.
@@ -388,17 +386,16 @@ public final class ReadExecutor {
           context
               .readIndex()
               .linearizable(deadlineNanos)
-              .whenComplete(
-                  (admission, thrown) -> {
-                    if (thrown != null) {
-                      reads.forEach(read -> read.completeExceptionally(thrown));
+              .whenComplete((admission, thrown) -> {
+                if (thrown != null) {
+                  reads.forEach(read -> read.completeExceptionally(thrown));
 
-                    } else if (admission instanceof ReadIndex.Denied denied) {
-                      denied(reads, denied);
-                    } else {
-                      execute(reads);
-                    }
-                  });
+                } else if (admission instanceof ReadIndex.Denied denied) {
+                  denied(reads, denied);
+                } else {
+                  execute(reads);
+                }
+              });
     }
 
     /** If one read's deadline ended the wait, the others keep waiting. */

@@ -110,9 +110,8 @@ public record ServerContext(
         .standing()
         .leader()
         .flatMap(this::node)
-        .map(
-            node ->
-                failure.with(Failure.LEADER, node.id()).with(Failure.LEADER_ENDPOINT, node.api()))
+        .map(node ->
+            failure.with(Failure.LEADER, node.id()).with(Failure.LEADER_ENDPOINT, node.api()))
         .orElse(failure);
   }
 

@@ -155,12 +155,10 @@ public final class WriteRouter {
     } else {
       granted.complete(reserved);
     }
-    return granted.thenCompose(
-        held ->
-            held == null
-                ? CallResult.<R>now(Failure.noMemory(call.memory()))
-                : route(call, command, gate, answer)
-                    .whenComplete((result, thrown) -> held.close()));
+    return granted.thenCompose(held ->
+        held == null
+            ? CallResult.<R>now(Failure.noMemory(call.memory()))
+            : route(call, command, gate, answer).whenComplete((result, thrown) -> held.close()));
   }
 
   private <R> CompletableFuture<CallResult<R>> route(

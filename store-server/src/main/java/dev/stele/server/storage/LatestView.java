@@ -258,11 +258,10 @@ final class LatestView implements View {
         memTables.beforeWideCommand();
       }
       boolean unused =
-          ask(
-              view -> {
-                view.scan(range, revision, visitor);
-                return true;
-              });
+          ask(view -> {
+            view.scan(range, revision, visitor);
+            return true;
+          });
     } finally {
       uses.done();
     }
@@ -284,11 +283,10 @@ final class LatestView implements View {
     try {
       memTables.beforeWideCommand();
       boolean unused =
-          ask(
-              view -> {
-                view.scanBound(name, visitor);
-                return true;
-              });
+          ask(view -> {
+            view.scanBound(name, visitor);
+            return true;
+          });
     } finally {
       uses.done();
     }

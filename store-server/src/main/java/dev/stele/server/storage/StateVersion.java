@@ -72,11 +72,10 @@ final class StateVersion {
     base.uses().beginOrThrow("the base snapshot");
     unreleased.incrementAndGet();
     uses =
-        new RefCount(
-            () -> {
-              unreleased.decrementAndGet();
-              base.uses().done();
-            });
+        new RefCount(() -> {
+          unreleased.decrementAndGet();
+          base.uses().done();
+        });
   }
 
   LogPosition applied() {
@@ -162,12 +161,11 @@ final class StateVersion {
       ReadOptions options = new ReadOptions().setVerifyChecksums(true).setSnapshot(snapshot);
       view = new RocksView(database, options, mayRetain);
       uses =
-          new RefCount(
-              () -> {
-                options.close();
-                database.unpin(snapshot);
-                open.closed(reclaimed.revision());
-              });
+          new RefCount(() -> {
+            options.close();
+            database.unpin(snapshot);
+            open.closed(reclaimed.revision());
+          });
     }
 
     LogPosition applied() {

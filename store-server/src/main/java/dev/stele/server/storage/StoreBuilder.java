@@ -110,14 +110,13 @@ public final class StoreBuilder implements AutoCloseable {
       batch.put(database.id(HeadCodec.FAMILY), HeadCodec.key(fact.key().bytes()), value);
     }
     fact.lease()
-        .ifPresent(
-            lease -> {
-              value.clear();
-              batch.put(
-                  database.id(ColumnFamily.BINDINGS),
-                  LeaseRows.binding(lease.name(), fact.key()).unsafeArray(),
-                  value);
-            });
+        .ifPresent(lease -> {
+          value.clear();
+          batch.put(
+              database.id(ColumnFamily.BINDINGS),
+              LeaseRows.binding(lease.name(), fact.key()).unsafeArray(),
+              value);
+        });
     batched += ROW_BYTES + fact.sizeBytes();
     if (batched >= BATCH_BYTES) {
       write();
@@ -139,14 +138,13 @@ public final class StoreBuilder implements AutoCloseable {
    */
   public void finish(
       SortedMap<String, LeaseState> leaseStates, LogPosition applied, StoreMeta meta) {
-    leaseStates.forEach(
-        (name, leaseState) -> {
-          key.clear();
-          LeaseRows.writeKey(name, key);
-          value.clear();
-          LeaseRows.write(leaseState, value);
-          batch.put(database.id(ColumnFamily.LEASES), key, value);
-        });
+    leaseStates.forEach((name, leaseState) -> {
+      key.clear();
+      LeaseRows.writeKey(name, key);
+      value.clear();
+      LeaseRows.write(leaseState, value);
+      batch.put(database.id(ColumnFamily.LEASES), key, value);
+    });
     value.clear();
     // Readers must see that history is missing, rather than conclude that nothing happened.
     ReclaimedCodec.write(Position.endOf(meta.floor()), value);

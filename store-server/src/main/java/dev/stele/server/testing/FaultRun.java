@@ -140,9 +140,8 @@ final class FaultRun {
           throw new AssertionError(
               evidence
                       .excuse(bound)
-                      .map(
-                          it ->
-                              "inconclusive: " + late + ", but " + it + "; raise recoveringWithin")
+                      .map(it ->
+                          "inconclusive: " + late + ", but " + it + "; raise recoveringWithin")
                       .orElse(late)
                   + ": "
                   + e.getMessage(),

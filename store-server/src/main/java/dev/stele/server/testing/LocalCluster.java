@@ -439,11 +439,10 @@ public final class LocalCluster implements AutoCloseable {
     StoreServer.Options options =
         StoreServer.Options.embedded()
             .withNetwork(network)
-            .withApplied(
-                store -> {
-                  stores.put(node, store);
-                  return wrapping.apply(store);
-                });
+            .withApplied(store -> {
+              stores.put(node, store);
+              return wrapping.apply(store);
+            });
     Place place = places.get(node);
     StoreConfig config = change.apply(place.config());
     place.running().set(OutsidePool.call(() -> StoreServer.start(config, options)));

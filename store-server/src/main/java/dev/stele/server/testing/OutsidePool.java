@@ -16,11 +16,10 @@ final class OutsidePool {
 
   static void run(Runnable code) {
     boolean unused =
-        call(
-            () -> {
-              code.run();
-              return true;
-            });
+        call(() -> {
+          code.run();
+          return true;
+        });
   }
 
   static <T> T call(Supplier<T> code) {

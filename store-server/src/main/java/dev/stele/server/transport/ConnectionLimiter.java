@@ -10,6 +10,9 @@ import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.transport.ConnectionTable.Admission;
 import dev.stele.tls.ServerTls;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
@@ -18,9 +21,6 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
-import io.micrometer.core.instrument.Counter;
-import io.micrometer.core.instrument.Gauge;
-import io.micrometer.core.instrument.MeterRegistry;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -208,11 +208,10 @@ public final class ConnectionLimiter {
     ChannelFuture unused =
         channel
             .closeFuture()
-            .addListener(
-                closed -> {
-                  everyOne.remove(connection);
-                  connection.closed();
-                });
+            .addListener(closed -> {
+              everyOne.remove(connection);
+              connection.closed();
+            });
     channel.pipeline().addLast(new Traffic(connection));
   }
 

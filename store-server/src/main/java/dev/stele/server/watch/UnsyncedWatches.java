@@ -75,14 +75,13 @@ final class UnsyncedWatches {
     Map<Watcher, Outcome> done = new LinkedHashMap<>();
     try (HistoryReader reader = context.reader()) {
       new SharedScan(queue, reader, context.settings())
-          .run(
-              (watcher, outcome) -> {
-                if (outcome instanceof More) {
-                  queue.add(watcher.cursor(), watcher);
-                } else {
-                  done.put(watcher, outcome);
-                }
-              });
+          .run((watcher, outcome) -> {
+            if (outcome instanceof More) {
+              queue.add(watcher.cursor(), watcher);
+            } else {
+              done.put(watcher, outcome);
+            }
+          });
     } catch (RuntimeException e) {
       failed(e);
       return;
@@ -101,15 +100,14 @@ final class UnsyncedWatches {
    * Watcher.State#READING}, until it is complete or has to wait.
    */
   void readPages(Watcher watcher) {
-    execute(
-        () -> {
-          Outcome outcome = attemptPage(watcher);
-          if (outcome instanceof More) {
-            readPages(watcher);
-          } else {
-            context.inbox().execute(() -> lifecycle.returnedFromPages(watcher, outcome));
-          }
-        });
+    execute(() -> {
+      Outcome outcome = attemptPage(watcher);
+      if (outcome instanceof More) {
+        readPages(watcher);
+      } else {
+        context.inbox().execute(() -> lifecycle.returnedFromPages(watcher, outcome));
+      }
+    });
   }
 
   private Outcome attemptPage(Watcher watcher) {

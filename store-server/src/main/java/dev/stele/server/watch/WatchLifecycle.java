@@ -247,9 +247,8 @@ final class WatchLifecycle {
           context
               .leader()
               .lastingProblem()
-              .map(
-                  why ->
-                      WatchError.of(Reason.NO_QUORUM, "", "this node makes no progress: " + why));
+              .map(why ->
+                  WatchError.of(Reason.NO_QUORUM, "", "this node makes no progress: " + why));
       List.copyOf(streams).forEach(stream -> endLonely(stream, unhealthy));
     }
   }

@@ -139,11 +139,10 @@ public final class WatchManager implements AutoCloseable {
    */
   public void stop() {
     CountDownLatch stopping = new CountDownLatch(1);
-    submit(
-        () -> {
-          lifecycle.stop(WatchError.of(Reason.NO_QUORUM, "", "this node is stopping"));
-          stopping.countDown();
-        });
+    submit(() -> {
+      lifecycle.stop(WatchError.of(Reason.NO_QUORUM, "", "this node is stopping"));
+      stopping.countDown();
+    });
     try {
       if (!stopping.await(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
         throw new IllegalStateException("the watch manager did not stop in time");

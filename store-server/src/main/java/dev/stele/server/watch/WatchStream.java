@@ -66,21 +66,20 @@ public final class WatchStream {
 
   /** Creates a watch. */
   public void create(WatchSpec spec) {
-    take(
-        () -> {
-          Optional<WatchError> obstacle = obstacle(spec);
-          Reservation memory =
-              obstacle.isPresent()
-                  ? null
-                  : sink.memory().tryReserve(Purpose.WATCH, spec.retainedBytes());
-          if (memory == null) {
-            sink.send(spec.id(), new WatchMessage.Refused(obstacle.orElseGet(this::noMemory)));
-          } else {
-            Watcher watcher = new Watcher(spec, this, context, memory);
-            watchers.put(spec.id(), watcher);
-            lifecycle.begin(watcher);
-          }
-        });
+    take(() -> {
+      Optional<WatchError> obstacle = obstacle(spec);
+      Reservation memory =
+          obstacle.isPresent()
+              ? null
+              : sink.memory().tryReserve(Purpose.WATCH, spec.retainedBytes());
+      if (memory == null) {
+        sink.send(spec.id(), new WatchMessage.Refused(obstacle.orElseGet(this::noMemory)));
+      } else {
+        Watcher watcher = new Watcher(spec, this, context, memory);
+        watchers.put(spec.id(), watcher);
+        lifecycle.begin(watcher);
+      }
+    });
   }
 
   private Optional<WatchError> obstacle(WatchSpec spec) {
@@ -143,10 +142,9 @@ public final class WatchStream {
 
   /** Requests a progress notification about everything that this node has applied. */
   public void progress(long watchId) {
-    take(
-        () ->
-            known(watchId, "progress.watch_id")
-                .ifPresent(it -> lifecycle.notifier().ask(it, context.store().meta().revision())));
+    take(() ->
+        known(watchId, "progress.watch_id")
+            .ifPresent(it -> lifecycle.notifier().ask(it, context.store().meta().revision())));
   }
 
   /**
@@ -155,14 +153,13 @@ public final class WatchStream {
    * now. The request is dropped if there is no watch, or if one begins in the future.
    */
   public void progressOfAll() {
-    take(
-        () -> {
-          long revision = context.store().meta().revision();
-          if (watchers.values().stream()
-              .allMatch(it -> it.spec().firstRevision().orElse(0) <= revision + 1)) {
-            lifecycle.notifier().ask(this, revision);
-          }
-        });
+    take(() -> {
+      long revision = context.store().meta().revision();
+      if (watchers.values().stream()
+          .allMatch(it -> it.spec().firstRevision().orElse(0) <= revision + 1)) {
+        lifecycle.notifier().ask(this, revision);
+      }
+    });
   }
 
   /**
@@ -172,11 +169,10 @@ public final class WatchStream {
    * @param refusal why it refused the revision; empty if it applied it
    */
   public void report(long watchId, long revision, String refusal) {
-    take(
-        () ->
-            known(watchId, "report.watch_id")
-                .flatMap(watcher -> report(watcher, revision, refusal))
-                .ifPresent(problem -> sink.send(watchId, new WatchMessage.Refused(problem))));
+    take(() ->
+        known(watchId, "report.watch_id")
+            .flatMap(watcher -> report(watcher, revision, refusal))
+            .ifPresent(problem -> sink.send(watchId, new WatchMessage.Refused(problem))));
   }
 
   private static Optional<WatchError> report(Watcher watcher, long revision, String refusal) {
@@ -225,22 +221,20 @@ public final class WatchStream {
   public void finish() {
     context
         .inbox()
-        .execute(
-            () -> {
-              close();
-              sink.end();
-            });
+        .execute(() -> {
+          close();
+          sink.end();
+        });
   }
 
   /** The caller sends no more requests. Its watches continue, and the stream ends with the last. */
   public void drain() {
     context
         .inbox()
-        .execute(
-            () -> {
-              draining = true;
-              endIfDone();
-            });
+        .execute(() -> {
+          draining = true;
+          endIfDone();
+        });
   }
 
   /** The connection is gone. */
@@ -260,12 +254,11 @@ public final class WatchStream {
   void end(Watcher watcher, WatchError why) {
     context
         .inbox()
-        .execute(
-            () -> {
-              if (watcher.state() != Watcher.State.ENDED) {
-                lifecycle.end(watcher, Optional.of(why));
-              }
-            });
+        .execute(() -> {
+          if (watcher.state() != Watcher.State.ENDED) {
+            lifecycle.end(watcher, Optional.of(why));
+          }
+        });
   }
 
   /** Ends all watches and then the stream, and tells the caller why. */
@@ -295,13 +288,12 @@ public final class WatchStream {
   private void take(Runnable request) {
     context
         .inbox()
-        .execute(
-            () -> {
-              if (!closed) {
-                requests.add(request);
-                runRequests();
-              }
-            });
+        .execute(() -> {
+          if (!closed) {
+            requests.add(request);
+            runRequests();
+          }
+        });
   }
 
   private void runRequests() {

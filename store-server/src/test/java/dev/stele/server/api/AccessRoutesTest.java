@@ -68,9 +68,8 @@ final class AccessRoutesTest {
 
   static Stream<Arguments> modesAndCredentials() {
     return Stream.of("open", "observe", "enforce")
-        .flatMap(
-            mode ->
-                Stream.of(Credential.values()).map(credential -> Arguments.of(mode, credential)));
+        .flatMap(mode ->
+            Stream.of(Credential.values()).map(credential -> Arguments.of(mode, credential)));
   }
 
   @Tag("long")
@@ -123,14 +122,13 @@ final class AccessRoutesTest {
       await()
           .atMost(RoutedCluster.TIMEOUT.multipliedBy(2))
           .pollInterval(Duration.ofSeconds(1))
-          .untilAsserted(
-              () ->
-                  assertThat(
-                          List.of(
-                              atRelay(mixed, Credential.TOKEN, get),
-                              atRelay(mixed, Credential.NONE, get),
-                              atRelay(mixed, Credential.COMMON_NAME, range)))
-                      .containsExactly(SERVED, REFUSED, REFUSED));
+          .untilAsserted(() ->
+              assertThat(
+                      List.of(
+                          atRelay(mixed, Credential.TOKEN, get),
+                          atRelay(mixed, Credential.NONE, get),
+                          atRelay(mixed, Credential.COMMON_NAME, range)))
+                  .containsExactly(SERVED, REFUSED, REFUSED));
     }
   }
 
@@ -165,9 +163,8 @@ final class AccessRoutesTest {
                 .outcome(row, Protocol.GRPC, cluster.request(row, tenant));
         expected(row, tenant, mode, credential, cluster == closed)
             .filter(expected -> !expected.equals(direct))
-            .ifPresent(
-                expected ->
-                    wrong.add("%s for %s: %s, not %s".formatted(row, tenant, direct, expected)));
+            .ifPresent(expected ->
+                wrong.add("%s for %s: %s, not %s".formatted(row, tenant, direct, expected)));
         for (Route route : routes) {
           for (Protocol protocol : protocols) {
             if (isOtherPath(row, route, protocol)) {

@@ -375,11 +375,10 @@ final class AwaitAppliedTest {
     Metadata forwarded = RawCall.peerHeaders("n3", TestNode.SECRET);
     forwarded.merge(RawCall.headers("stele-forwarded", "n3"));
     Refused refused =
-        Refused.by(
-            () ->
-                WatchGrpc.newBlockingStub(follower.channel())
-                    .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(forwarded))
-                    .awaitApplied(query(5).build()));
+        Refused.by(() ->
+            WatchGrpc.newBlockingStub(follower.channel())
+                .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(forwarded))
+                .awaitApplied(query(5).build()));
     assertThat(refused.reason()).isEqualTo(Reason.NOT_LEADER);
     assertThat(refused.metadata("leader")).isEqualTo("n1");
   }
@@ -469,14 +468,13 @@ final class AwaitAppliedTest {
   @Test
   void anUnknownKindIsRefused() {
     Refused refused =
-        Refused.by(
-            () ->
-                ask(
-                    leader,
-                    LONG_MILLIS,
-                    query(5)
-                        .setSelector(
-                            WatchSelector.newBuilder().addKinds("desired").addKinds("nokind"))));
+        Refused.by(() ->
+            ask(
+                leader,
+                LONG_MILLIS,
+                query(5)
+                    .setSelector(
+                        WatchSelector.newBuilder().addKinds("desired").addKinds("nokind"))));
     assertThat(refused.reason()).isEqualTo(Reason.UNKNOWN_KIND);
     assertThat(refused.field()).isEqualTo("selector.kinds[1]");
   }

@@ -350,12 +350,11 @@ final class CallRightsTest {
             putRequest("stele-auth/role/admin", "read /"), "key names the role admin",
             putRequest("stele-auth/grant/g", "name a\nrole r\nrale s"), "body line 3 is none of");
     long revision = node.revision();
-    wrong.forEach(
-        (request, cause) -> {
-          Answer answer = call(new Read(FactsGrpc.getPutMethod(), request), client("admin"));
-          assertThat(answer.code()).isEqualTo(Code.INVALID_ARGUMENT);
-          assertThat(answer.bytes()).contains(cause);
-        });
+    wrong.forEach((request, cause) -> {
+      Answer answer = call(new Read(FactsGrpc.getPutMethod(), request), client("admin"));
+      assertThat(answer.code()).isEqualTo(Code.INVALID_ARGUMENT);
+      assertThat(answer.bytes()).contains(cause);
+    });
     assertThat(node.revision()).isEqualTo(revision);
   }
 

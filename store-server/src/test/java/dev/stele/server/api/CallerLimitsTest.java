@@ -189,17 +189,16 @@ final class CallerLimitsTest {
     permit("mode", "enforce");
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () -> {
-              try {
-                write(alice);
-                return false;
-              } catch (io.grpc.StatusRuntimeException over) {
-                assertThat(over.getStatus().getDescription())
-                    .contains(ALICE + " writes faster than 'limit writes 1' of");
-                return true;
-              }
-            });
+        .until(() -> {
+          try {
+            write(alice);
+            return false;
+          } catch (io.grpc.StatusRuntimeException over) {
+            assertThat(over.getStatus().getDescription())
+                .contains(ALICE + " writes faster than 'limit writes 1' of");
+            return true;
+          }
+        });
     write(connect("bob"));
   }
 

@@ -223,18 +223,17 @@ final class CanaryTest {
     node.server().rpcs().stream()
         .map(Rpc::method)
         .filter(method -> !method.getServiceName().startsWith("stele.peer."))
-        .forEach(
-            method -> {
-              Message request = request(method, random);
-              for (String name : CALLERS) {
-                String reason = ask(method, request, name, Protocol.GRPC);
-                if (Protocol.JSON.has(method)) {
-                  assertThat(ask(method, request, name, Protocol.JSON))
-                      .as("%s by %s with %s", method.getFullMethodName(), name, request)
-                      .isEqualTo(reason);
-                }
-              }
-            });
+        .forEach(method -> {
+          Message request = request(method, random);
+          for (String name : CALLERS) {
+            String reason = ask(method, request, name, Protocol.GRPC);
+            if (Protocol.JSON.has(method)) {
+              assertThat(ask(method, request, name, Protocol.JSON))
+                  .as("%s by %s with %s", method.getFullMethodName(), name, request)
+                  .isEqualTo(reason);
+            }
+          }
+        });
   }
 
   private static Message request(MethodDescriptor<?, ?> method, Random random) {
@@ -340,15 +339,14 @@ final class CanaryTest {
                     .setClaim("claim/secret/1")
                     .setEpoch(1)
                     .setLease(lease("own", own())));
-    writes.forEach(
-        (method, request) -> {
-          Heard heard =
-              RawCall.listen(channel("writer", protocol), method, request.build().toByteArray());
-          assertThat(heard.reason())
-              .as("%s: %s", method.getFullMethodName(), heard.status())
-              .isIn("LEASE_HELD", "FENCED");
-          assertThat(heard.bytes()).as("%s", method.getFullMethodName()).doesNotContain(CANARY);
-        });
+    writes.forEach((method, request) -> {
+      Heard heard =
+          RawCall.listen(channel("writer", protocol), method, request.build().toByteArray());
+      assertThat(heard.reason())
+          .as("%s: %s", method.getFullMethodName(), heard.status())
+          .isIn("LEASE_HELD", "FENCED");
+      assertThat(heard.bytes()).as("%s", method.getFullMethodName()).doesNotContain(CANARY);
+    });
   }
 
   private static long own() {
@@ -388,13 +386,12 @@ final class CanaryTest {
             .build();
     assertThat(FactsGrpc.newBlockingStub(channel("admin", protocol)).txn(read).toString())
         .contains(CANARY);
-    CALLERS.forEach(
-        name -> {
-          Heard heard =
-              RawCall.listen(channel(name, protocol), FactsGrpc.getTxnMethod(), read.toByteArray());
-          assertThat(heard.status().isOk()).as(name).isFalse();
-          assertThat(heard.bytes()).as(name).doesNotContain(CANARY);
-        });
+    CALLERS.forEach(name -> {
+      Heard heard =
+          RawCall.listen(channel(name, protocol), FactsGrpc.getTxnMethod(), read.toByteArray());
+      assertThat(heard.status().isOk()).as(name).isFalse();
+      assertThat(heard.bytes()).as(name).doesNotContain(CANARY);
+    });
   }
 
   /** One call of a batch that may be made does not help the others. */

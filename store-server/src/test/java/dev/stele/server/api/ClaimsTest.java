@@ -288,13 +288,12 @@ final class ClaimsTest {
     var unused = claims().next(next(a));
     long before = node.revision();
     Refused put =
-        Refused.by(
-            () ->
-                node.facts()
-                    .put(
-                        Requests.put("claim/p/1")
-                            .setBody(Claim.getDefaultInstance().toByteString())
-                            .build()));
+        Refused.by(() ->
+            node.facts()
+                .put(
+                    Requests.put("claim/p/1")
+                        .setBody(Claim.getDefaultInstance().toByteString())
+                        .build()));
     Refused delete = Refused.by(() -> node.facts().delete(Requests.delete("claim/p/1").build()));
     for (Refused refused : new Refused[] {put, delete}) {
       assertThat(refused.reason()).isEqualTo(Reason.LEASE_HELD);

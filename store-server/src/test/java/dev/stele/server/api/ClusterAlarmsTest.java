@@ -52,11 +52,8 @@ final class ClusterAlarmsTest {
       await()
           .atMost(Duration.ofMinutes(1))
           .pollDelay(Duration.ZERO)
-          .untilAsserted(
-              () ->
-                  assertThat(node.server().alarms().current().join())
-                      .as(node.id)
-                      .contains(expected));
+          .untilAsserted(() ->
+              assertThat(node.server().alarms().current().join()).as(node.id).contains(expected));
     }
   }
 
@@ -100,13 +97,12 @@ final class ClusterAlarmsTest {
     await()
         .atMost(Duration.ofMinutes(1))
         .pollDelay(Duration.ZERO)
-        .untilAsserted(
-            () -> {
-              a.standing = TestNode.following(Optional.of("dead"));
-              CompletableFuture<?> unused = a.server().alarms().current();
-              a.standing = b.standing;
-              assertThat(a.server().alarms().current().join()).contains(NONE);
-            });
+        .untilAsserted(() -> {
+          a.standing = TestNode.following(Optional.of("dead"));
+          CompletableFuture<?> unused = a.server().alarms().current();
+          a.standing = b.standing;
+          assertThat(a.server().alarms().current().join()).contains(NONE);
+        });
   }
 
   @Test
@@ -132,13 +128,12 @@ final class ClusterAlarmsTest {
 
     await()
         .atMost(Duration.ofMinutes(1))
-        .untilAsserted(
-            () -> {
-              // The leader needs this lock to report its status.
-              synchronized (leader.alarms) {
-                assertThat(a.server().alarms().lastKnown().join()).isEqualTo(NONE);
-              }
-            });
+        .untilAsserted(() -> {
+          // The leader needs this lock to report its status.
+          synchronized (leader.alarms) {
+            assertThat(a.server().alarms().lastKnown().join()).isEqualTo(NONE);
+          }
+        });
   }
 
   @Test

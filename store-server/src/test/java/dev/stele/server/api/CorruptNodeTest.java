@@ -47,11 +47,10 @@ final class CorruptNodeTest {
         .isEqualTo(Reason.CORRUPT);
     Metadata passedOn = RawCall.peerHeaders("n2", TestNode.SECRET);
     assertThat(
-            Refused.by(
-                    () ->
-                        node.facts()
-                            .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(passedOn))
-                            .put(put("desired/a").build()))
+            Refused.by(() ->
+                    node.facts()
+                        .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(passedOn))
+                        .put(put("desired/a").build()))
                 .reason())
         .isEqualTo(Reason.CORRUPT);
     assertThat(node.revision()).isEqualTo(1);

@@ -116,11 +116,10 @@ final class DelimiterTest {
   private static List<String> model(SortedSet<String> keys, String prefix, String delimiter) {
     return keys.stream()
         .filter(key -> key.startsWith(prefix))
-        .map(
-            key -> {
-              int at = key.indexOf(delimiter, prefix.length());
-              return at < 0 ? key : key.substring(0, at) + delimiter + "*";
-            })
+        .map(key -> {
+          int at = key.indexOf(delimiter, prefix.length());
+          return at < 0 ? key : key.substring(0, at) + delimiter + "*";
+        })
         .distinct()
         .toList();
   }

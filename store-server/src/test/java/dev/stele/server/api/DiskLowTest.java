@@ -183,13 +183,12 @@ final class DiskLowTest {
       low(b);
       await()
           .atMost(Duration.ofMinutes(1))
-          .untilAsserted(
-              () ->
-                  assertThat(
-                          Refused.by(() -> leader.facts().put(put("desired/a").build()))
-                              .status()
-                              .getDescription())
-                      .contains("DISK_LOW", "the disk of a and of b is low"));
+          .untilAsserted(() ->
+              assertThat(
+                      Refused.by(() -> leader.facts().put(put("desired/a").build()))
+                          .status()
+                          .getDescription())
+                  .contains("DISK_LOW", "the disk of a and of b is low"));
       b.alarms.clear(Alarm.DISK_LOW);
       await()
           .ignoreExceptions()

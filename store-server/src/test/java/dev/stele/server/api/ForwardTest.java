@@ -251,10 +251,8 @@ final class ForwardTest {
     try (TestNode node = followerWithWrongAddress()) {
       await()
           .atMost(Duration.ofSeconds(30))
-          .untilAsserted(
-              () ->
-                  assertThat(obstacleASecondLater(node))
-                      .contains("leader n3", "wrong cluster secret"));
+          .untilAsserted(() ->
+              assertThat(obstacleASecondLater(node)).contains("leader n3", "wrong cluster secret"));
 
       node.standing = TestNode.following(Optional.of("n1"));
 

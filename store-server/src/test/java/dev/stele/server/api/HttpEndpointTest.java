@@ -276,14 +276,13 @@ final class HttpEndpointTest {
 
   @Test
   void portInUseIsReportedAndLeaksNothing() {
-    assertThatThrownBy(
-            () ->
-                HttpListener.start(
-                    new HttpSettings("127.0.0.1", endpoint.port(), false),
-                    node.context,
-                    readiness,
-                    node.server().etcdHealth(),
-                    metrics))
+    assertThatThrownBy(() ->
+            HttpListener.start(
+                new HttpSettings("127.0.0.1", endpoint.port(), false),
+                node.context,
+                readiness,
+                node.server().etcdHealth(),
+                metrics))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("Address already in use");
   }

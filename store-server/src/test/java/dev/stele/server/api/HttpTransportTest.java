@@ -337,11 +337,10 @@ final class HttpTransportTest {
       assertThat(sockets.get(8).getInputStream().read()).isEqualTo(-1);
       await()
           .atMost(MAX_WAIT)
-          .until(
-              () -> {
-                pass(CallLimits.REQUEST_TIME);
-                return node.meters.get("stele.api.connections").gauge().value() == 0;
-              });
+          .until(() -> {
+            pass(CallLimits.REQUEST_TIME);
+            return node.meters.get("stele.api.connections").gauge().value() == 0;
+          });
     } finally {
       for (Socket socket : sockets) {
         socket.close();

@@ -123,10 +123,9 @@ final class IntakeTest {
   private List<Open> fill(ManagedChannel channel) {
     List<Open> open = Stream.generate(() -> new Open(channel)).limit(250).toList();
     await()
-        .until(
-            () ->
-                gauge("stele.api.calls") + open.stream().filter(it -> it.end.isDone()).count()
-                    == open.size());
+        .until(() ->
+            gauge("stele.api.calls") + open.stream().filter(it -> it.end.isDone()).count()
+                == open.size());
     return open;
   }
 
@@ -214,13 +213,9 @@ final class IntakeTest {
     ManagedChannel channel = connection();
     unfinished(channel);
     CompletableFuture<Refused> refused =
-        CompletableFuture.supplyAsync(
-            () ->
-                Refused.by(
-                    () ->
-                        FactsGrpc.newBlockingStub(channel)
-                            .withCompression(compression)
-                            .put(large)));
+        CompletableFuture.supplyAsync(() ->
+            Refused.by(
+                () -> FactsGrpc.newBlockingStub(channel).withCompression(compression).put(large)));
     awaitWaiting(1);
 
     node.nanos.addAndGet(Call.memoryWait(Long.MAX_VALUE).toNanos());
@@ -357,11 +352,10 @@ final class IntakeTest {
     ManagedChannel peer = connection();
     assertThat(confirm(peer).status().isOk()).isTrue();
     await()
-        .untilAsserted(
-            () ->
-                assertThat(gauge("stele.api.connections"))
-                    .as("the client's is closed, the node's stays")
-                    .isEqualTo(CONNECTIONS + 1));
+        .untilAsserted(() ->
+            assertThat(gauge("stele.api.connections"))
+                .as("the client's is closed, the node's stays")
+                .isEqualTo(CONNECTIONS + 1));
     assertThat(confirm(peer).status().isOk()).isTrue();
   }
 }

@@ -198,16 +198,15 @@ final class JsonChannel extends Channel implements AutoCloseable {
     }
 
     private void run(Reading reading) {
-      threads.execute(
-          () -> {
-            try {
-              reading.read();
-            } catch (IOException | InterruptedException e) {
-              end(Status.UNAVAILABLE.withCause(e), new Metadata());
-            } catch (RuntimeException e) {
-              end(Status.INTERNAL.withCause(e), new Metadata());
-            }
-          });
+      threads.execute(() -> {
+        try {
+          reading.read();
+        } catch (IOException | InterruptedException e) {
+          end(Status.UNAVAILABLE.withCause(e), new Metadata());
+        } catch (RuntimeException e) {
+          end(Status.INTERNAL.withCause(e), new Metadata());
+        }
+      });
     }
 
     private void callOnce() throws IOException {

@@ -83,10 +83,9 @@ final class JsonRoundTripTest {
     }
     if (read instanceof Message a && sent instanceof Message b) {
       return a.getDescriptorForType().getFields().stream()
-          .allMatch(
-              field ->
-                  (!field.hasPresence() || a.hasField(field) == b.hasField(field))
-                      && isSame(a.getField(field), b.getField(field)));
+          .allMatch(field ->
+              (!field.hasPresence() || a.hasField(field) == b.hasField(field))
+                  && isSame(a.getField(field), b.getField(field)));
     }
     if (read instanceof List<?> a && sent instanceof List<?> b) {
       return a.size() == b.size()

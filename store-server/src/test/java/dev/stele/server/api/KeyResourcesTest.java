@@ -109,11 +109,10 @@ final class KeyResourcesTest {
     send("PUT", "kind/blob", "{'bodyType':'BYTES'}");
     send("PUT", "kind/doc", "{'bodyType':'JSON'}");
     Map.of("config/a", "production\r\n", "blob/a", "{\"base64\":\"aGk=\"}", "doc/a", "[1.10,\n2]\n")
-        .forEach(
-            (key, body) -> {
-              assertThat(send("PUT", key + "?raw", body).status()).isEqualTo(200);
-              assertThat(get(key + "?raw").body()).isEqualTo(body);
-            });
+        .forEach((key, body) -> {
+          assertThat(send("PUT", key + "?raw", body).status()).isEqualTo(200);
+          assertThat(get(key + "?raw").body()).isEqualTo(body);
+        });
     send("PUT", "blob/b", "{'base64':'aGk='}");
     assertThat(get("blob/b?raw").body()).isEqualTo("hi");
 

@@ -107,12 +107,11 @@ final class LeakedConnectionsTest {
   void clientsThatAreNeverIdle() {
     Context.CancellableContext watches = Context.current().withCancellation();
     opened.add(watches);
-    watches.run(
-        () ->
-            leak(
-                Route.FOLLOWER,
-                "",
-                client -> HealthGrpc.newBlockingStub(client.api()).watch(HEALTH).next()));
+    watches.run(() ->
+        leak(
+            Route.FOLLOWER,
+            "",
+            client -> HealthGrpc.newBlockingStub(client.api()).watch(HEALTH).next()));
     assertOthersConnect(Route.FOLLOWER);
   }
 

@@ -80,14 +80,13 @@ final class LeaseWaitTest {
   }
 
   private static Refused refused(ListenableFuture<AcquireLeaseResponse> call) {
-    return Refused.by(
-        () -> {
-          try {
-            return answer(call);
-          } catch (ExecutionException e) {
-            throw (StatusRuntimeException) e.getCause();
-          }
-        });
+    return Refused.by(() -> {
+      try {
+        return answer(call);
+      } catch (ExecutionException e) {
+        throw (StatusRuntimeException) e.getCause();
+      }
+    });
   }
 
   /** As if somebody else had acquired it. */

@@ -138,9 +138,8 @@ final class LeasesTest {
   void releaseRequiresFencingToken() {
     leases().acquire(acquire("a", "me").build());
     Refused refused =
-        Refused.by(
-            () ->
-                leases().release(ReleaseLeaseRequest.newBuilder().setLease(lease("a", 9)).build()));
+        Refused.by(() ->
+            leases().release(ReleaseLeaseRequest.newBuilder().setLease(lease("a", 9)).build()));
     assertThat(refused.reason()).isEqualTo(Reason.FENCED);
     assertThat(node.revision()).isEqualTo(1);
     ReleaseLeaseResponse released =
@@ -161,14 +160,13 @@ final class LeasesTest {
     assertThat(shown("a").getHolder()).isEqualTo("you");
     assertThat(shown("a").getToken()).isEqualTo(2);
     assertThat(
-            Refused.by(
-                    () ->
-                        leases()
-                            .handOver(
-                                HandOverLeaseRequest.newBuilder()
-                                    .setLease(lease("a", 1))
-                                    .setTo("them")
-                                    .build()))
+            Refused.by(() ->
+                    leases()
+                        .handOver(
+                            HandOverLeaseRequest.newBuilder()
+                                .setLease(lease("a", 1))
+                                .setTo("them")
+                                .build()))
                 .reason())
         .isEqualTo(Reason.FENCED);
   }
@@ -177,14 +175,10 @@ final class LeasesTest {
   void handOverToCurrentHolderIsRejected() {
     leases().acquire(acquire("a", "me").build());
     Refused refused =
-        Refused.by(
-            () ->
-                leases()
-                    .handOver(
-                        HandOverLeaseRequest.newBuilder()
-                            .setLease(lease("a", 1))
-                            .setTo("me")
-                            .build()));
+        Refused.by(() ->
+            leases()
+                .handOver(
+                    HandOverLeaseRequest.newBuilder().setLease(lease("a", 1)).setTo("me").build()));
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
     assertThat(refused.field()).isEqualTo("to");
     assertThat(node.revision()).isEqualTo(1);

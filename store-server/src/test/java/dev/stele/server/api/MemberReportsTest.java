@@ -316,12 +316,9 @@ final class MemberReportsTest {
     try (TestNode other = TestNode.formed("n2", node.address())) {
       other.standing = TestNode.following(Optional.of("n1"));
       CompletableFuture<Refused> refused =
-          CompletableFuture.supplyAsync(
-              () ->
-                  Refused.by(
-                      () ->
-                          members(other)
-                              .report(reports(health(0, Member.Health.DEGRADED)).build())));
+          CompletableFuture.supplyAsync(() ->
+              Refused.by(
+                  () -> members(other).report(reports(health(0, Member.Health.DEGRADED)).build())));
       await().until(() -> proposals.get() == 1);
       other.standing = TestNode.following(Optional.empty());
       other.passAtEachRetry(Duration.ofSeconds(6));

@@ -193,13 +193,10 @@ final class MembersTest {
   void deregistrationRequiresTokenAndRemovesEverything() {
     var unused = members().register(registration("m").addEndpoints(endpoint("web", "")).build());
     Refused refused =
-        Refused.by(
-            () ->
-                members()
-                    .deregister(
-                        DeregisterMemberRequest.newBuilder()
-                            .setLease(lease("member/m", 9))
-                            .build()));
+        Refused.by(() ->
+            members()
+                .deregister(
+                    DeregisterMemberRequest.newBuilder().setLease(lease("member/m", 9)).build()));
     assertThat(refused.reason()).isEqualTo(Reason.FENCED);
     DeregisterMemberResponse ended =
         members()

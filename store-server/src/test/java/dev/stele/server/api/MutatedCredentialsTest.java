@@ -115,9 +115,8 @@ final class MutatedCredentialsTest {
             "sha256 " + AccessToken.of(TOKEN).orElseThrow().sha256(),
             "grant/all",
             "name *\nrole admin")
-        .forEach(
-            (name, body) ->
-                cluster.node(0).putPermission(name, body, RoutedCluster.TIMEOUT).join());
+        .forEach((name, body) ->
+            cluster.node(0).putPermission(name, body, RoutedCluster.TIMEOUT).join());
   }
 
   /** With a valid certificate, to which a rejected token must not fall back. */

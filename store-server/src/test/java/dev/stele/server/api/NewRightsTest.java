@@ -59,13 +59,11 @@ final class NewRightsTest {
     put("stele-auth/role/r", "read config/\nwrite lease/\nread cluster");
     put("stele-auth/mode", "enforce");
     node.gate =
-        gate(
-            () ->
-                CompletableFuture.supplyAsync(
-                    () -> {
-                      put("stele-auth/grant/alice", "name alice\nrole r");
-                      return new ReadIndex.Admitted();
-                    }));
+        gate(() ->
+            CompletableFuture.supplyAsync(() -> {
+              put("stele-auth/grant/alice", "name alice\nrole r");
+              return new ReadIndex.Admitted();
+            }));
   }
 
   @AfterEach
@@ -120,11 +118,10 @@ final class NewRightsTest {
     AtomicInteger waiting = new AtomicInteger();
     CompletableFuture<ReadIndex.Admission> majority = new CompletableFuture<>();
     node.gate =
-        gate(
-            () -> {
-              waiting.incrementAndGet();
-              return majority;
-            });
+        gate(() -> {
+          waiting.incrementAndGet();
+          return majority;
+        });
     List<Future<HelloResponse>> calls = new ArrayList<>();
     // One caller's share of UNCONFIRMED_MAX.
     for (int i = 0; i < 88; i++) {

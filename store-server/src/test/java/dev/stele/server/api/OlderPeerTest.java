@@ -110,10 +110,9 @@ final class OlderPeerTest {
   void statusShowsNodeOfAnotherRelease() throws IOException {
     startBeside(new OldPeer());
     StatusResponse status =
-        answered(
-            () ->
-                ClusterGrpc.newBlockingStub(asked.channel())
-                    .status(StatusRequest.getDefaultInstance()));
+        answered(() ->
+            ClusterGrpc.newBlockingStub(asked.channel())
+                .status(StatusRequest.getDefaultInstance()));
     NodeStatus node = status.getNodes(0);
     assertThat(node.getId()).isEqualTo("n1");
     assertThat(node.getHealthy()).isTrue();
@@ -125,10 +124,8 @@ final class OlderPeerTest {
   void peerWithoutHashIsNotAMismatch() throws IOException {
     startBeside(new OldPeer());
     HashResponse hash =
-        answered(
-            () ->
-                ClusterGrpc.newBlockingStub(asked.channel())
-                    .hash(HashRequest.getDefaultInstance()));
+        answered(() ->
+            ClusterGrpc.newBlockingStub(asked.channel()).hash(HashRequest.getDefaultInstance()));
     assertThat(hash.getEqual()).isFalse();
     NodeHash silent = hash.getNodes(0);
     assertThat(silent.hasHash()).isFalse();

@@ -115,10 +115,9 @@ final class OrdinaryLoadTest {
     await()
         .atMost(MAX_WAIT)
         .pollInterval(Duration.ofMillis(10))
-        .untilAsserted(
-            () ->
-                assertThat(node.memory().clientBytes(purpose))
-                    .isBetween((long) LARGE_BYTES, LARGE_BYTES + SLOW_CLIENTS * (40L << 10)));
+        .untilAsserted(() ->
+            assertThat(node.memory().clientBytes(purpose))
+                .isBetween((long) LARGE_BYTES, LARGE_BYTES + SLOW_CLIENTS * (40L << 10)));
   }
 
   @Test

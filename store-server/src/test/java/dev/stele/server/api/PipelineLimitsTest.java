@@ -172,16 +172,14 @@ final class PipelineLimitsTest {
       ExchangeCall stream = ExchangeCall.openUnread(wide.channel());
       stream.send(gets(1, UNREAD_CALLS));
       await()
-          .until(
-              () ->
-                  wide.meters.find("stele.api.requests").tag("outcome", "OK").timers().stream()
-                      .anyMatch(timer -> timer.count() == UNREAD_CALLS));
+          .until(() ->
+              wide.meters.find("stele.api.requests").tag("outcome", "OK").timers().stream()
+                  .anyMatch(timer -> timer.count() == UNREAD_CALLS));
       await()
-          .until(
-              () -> {
-                wide.nanos.addAndGet(CallLimits.REPLY_TIME.toNanos() / 10);
-                return wide.meters.get("stele.api.calls").gauge().value() == 0;
-              });
+          .until(() -> {
+            wide.nanos.addAndGet(CallLimits.REPLY_TIME.toNanos() / 10);
+            return wide.meters.get("stele.api.calls").gauge().value() == 0;
+          });
       stream.readAll();
       assertThat(stream.end().status().isOk()).isFalse();
     }

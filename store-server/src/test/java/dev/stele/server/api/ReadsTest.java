@@ -195,10 +195,8 @@ final class ReadsTest {
     for (int i = 0; i < token.length; i++) {
       byte[] changed = token.clone();
       changed[i] ^= 1;
-      isWrongToken(
-          () ->
-              node.facts()
-                  .list(list("desired/").setPageToken(ByteString.copyFrom(changed)).build()));
+      isWrongToken(() ->
+          node.facts().list(list("desired/").setPageToken(ByteString.copyFrom(changed)).build()));
     }
   }
 
@@ -210,10 +208,8 @@ final class ReadsTest {
     PageToken othersChange = PageToken.behind(3, 5, key, new Position(2, 0));
     PageToken future = PageToken.behind(3, 99, range, key);
     PageToken outside = PageToken.behind(3, 5, range, Key.of("config/a"));
-    isWrongToken(
-        () ->
-            node.facts()
-                .history(history("desired/a1").setPageToken(othersChange.encoded()).build()));
+    isWrongToken(() ->
+        node.facts().history(history("desired/a1").setPageToken(othersChange.encoded()).build()));
     isWrongToken(() -> node.facts().list(list("desired/").setPageToken(future.encoded()).build()));
     isWrongToken(() -> node.facts().list(list("desired/").setPageToken(outside.encoded()).build()));
   }

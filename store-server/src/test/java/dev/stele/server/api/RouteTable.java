@@ -150,13 +150,12 @@ final class RouteTable {
     return TABLE
         .lines()
         .map(line -> line.split(" *\\| *", -1))
-        .map(
-            cells ->
-                new Row(
-                    Objects.requireNonNull(METHODS.get(cells[0]), cells[0]),
-                    Kind.valueOf(cells[1]),
-                    cells[2],
-                    cells[3]))
+        .map(cells ->
+            new Row(
+                Objects.requireNonNull(METHODS.get(cells[0]), cells[0]),
+                Kind.valueOf(cells[1]),
+                cells[2],
+                cells[3]))
         .toList();
   }
 

@@ -129,10 +129,9 @@ final class SessionsTest {
                 .field())
         .isEqualTo("header.session");
     assertThat(
-            Refused.by(
-                    () ->
-                        ClusterGrpc.newBlockingStub(node.channel())
-                            .hello(HelloRequest.newBuilder().setHeader(tagged(1)).build()))
+            Refused.by(() ->
+                    ClusterGrpc.newBlockingStub(node.channel())
+                        .hello(HelloRequest.newBuilder().setHeader(tagged(1)).build()))
                 .field())
         .isEqualTo("header.session");
   }
@@ -159,12 +158,11 @@ final class SessionsTest {
     assertThat(response.getEqual()).isTrue();
     assertThat(response.getNodesList())
         .singleElement()
-        .satisfies(
-            hash -> {
-              assertThat(hash.hasHash()).isTrue();
-              assertThat(hash.getRevision()).isEqualTo(1);
-              assertThat(hash.getAppliedIndex()).isEqualTo(response.getAppliedIndex());
-            });
+        .satisfies(hash -> {
+          assertThat(hash.hasHash()).isTrue();
+          assertThat(hash.getRevision()).isEqualTo(1);
+          assertThat(hash.getAppliedIndex()).isEqualTo(response.getAppliedIndex());
+        });
   }
 
   private static SessionTag.Builder tag(long sequence) {

@@ -180,12 +180,11 @@ final class SharedTablesTest {
         .atMost(Duration.ofMinutes(8))
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(500))
-        .until(
-            () -> {
-              useEveryTable(beta);
-              useEveryTable(root);
-              return flood.isDone();
-            });
+        .until(() -> {
+          useEveryTable(beta);
+          useEveryTable(root);
+          return flood.isDone();
+        });
     assertThat(flood.join()).contains(refusal);
     for (String who : List.of("beta", "admin")) {
       useEveryTable(keep(connect(who)));
@@ -220,11 +219,10 @@ final class SharedTablesTest {
           "tenant:acme has used up its share of the 100000 sessions",
           () -> {
             pipeline.send(
-                Stream.generate(
-                        () ->
-                            ExchangeCall.delete(
-                                numbers.incrementAndGet(),
-                                Requests.delete("desired/acme/a").setHeader(newSession())))
+                Stream.generate(() ->
+                        ExchangeCall.delete(
+                            numbers.incrementAndGet(),
+                            Requests.delete("desired/acme/a").setHeader(newSession())))
                     .limit(BATCH)
                     .toArray(PipelineCall[]::new));
             return Stream.generate(pipeline::next).limit(BATCH).toList().stream()
@@ -241,13 +239,12 @@ final class SharedTablesTest {
         "tenant:acme has used up its share of the 100000 leases",
         () ->
             failure(
-                Stream.generate(
-                        () ->
-                            LeasesGrpc.newFutureStub(acme)
-                                .acquire(
-                                    LeasesTest.acquire("acme/" + numbers.incrementAndGet(), "me")
-                                        .setTtlMillis(3_600_000)
-                                        .build()))
+                Stream.generate(() ->
+                        LeasesGrpc.newFutureStub(acme)
+                            .acquire(
+                                LeasesTest.acquire("acme/" + numbers.incrementAndGet(), "me")
+                                    .setTtlMillis(3_600_000)
+                                    .build()))
                     .limit(BATCH)
                     .toList(),
                 true));
@@ -291,14 +288,13 @@ final class SharedTablesTest {
     flood(
         "too many requests",
         () -> {
-          Stream.generate(
-                  () ->
-                      AuthGrpc.newFutureStub(guesser.etcd())
-                          .authenticate(
-                              AuthenticateRequest.newBuilder()
-                                  .setName("acme")
-                                  .setPassword("wrong")
-                                  .build()))
+          Stream.generate(() ->
+                  AuthGrpc.newFutureStub(guesser.etcd())
+                      .authenticate(
+                          AuthenticateRequest.newBuilder()
+                              .setName("acme")
+                              .setPassword("wrong")
+                              .build()))
               .limit(BATCH)
               .forEach(logins::add);
           await()

@@ -130,16 +130,15 @@ final class SlowPeerTest {
     hung = true;
     await()
         .atMost(LONG)
-        .until(
-            () -> {
-              EtcdMembers members = members();
-              CompletableFuture<?> patient = urls(members, call(LONG));
-              CompletableFuture.allOf(
-                      urls(members, call(Duration.ofMillis(500))),
-                      urls(members, call(LONG).withDefaultDeadline()))
-                  .join();
-              return !patient.isDone();
-            });
+        .until(() -> {
+          EtcdMembers members = members();
+          CompletableFuture<?> patient = urls(members, call(LONG));
+          CompletableFuture.allOf(
+                  urls(members, call(Duration.ofMillis(500))),
+                  urls(members, call(LONG).withDefaultDeadline()))
+              .join();
+          return !patient.isDone();
+        });
   }
 
   @Test
@@ -215,11 +214,10 @@ final class SlowPeerTest {
     return members
         .list(call, MemberListRequest.getDefaultInstance())
         .thenApply(result -> ((CallResult.Given<MemberListResponse>) result).message())
-        .thenApply(
-            list ->
-                list.getMembersList().stream()
-                    .map(Member::getClientURLsList)
-                    .flatMap(List::stream)
-                    .toList());
+        .thenApply(list ->
+            list.getMembersList().stream()
+                .map(Member::getClientURLsList)
+                .flatMap(List::stream)
+                .toList());
   }
 }

@@ -124,10 +124,9 @@ final class TlsPortTest {
       }
       await()
           .atMost(Duration.ofSeconds(20))
-          .until(
-              () ->
-                  node.meters.get("stele.rejected").tag("reason", "TLS_HANDSHAKE").counter().count()
-                      == 1);
+          .until(() ->
+              node.meters.get("stele.rejected").tag("reason", "TLS_HANDSHAKE").counter().count()
+                  == 1);
       await().until(() -> node.meters.get("stele.api.connections").gauge().value() == 2);
     } finally {
       for (Socket socket : silent) {

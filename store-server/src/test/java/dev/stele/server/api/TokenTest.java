@@ -211,11 +211,10 @@ final class TokenTest {
           @Override
           public CompletableFuture<Admission> linearizable(long deadlineNanos) {
             // On another thread, as when another node is asked.
-            return CompletableFuture.supplyAsync(
-                () -> {
-                  write("stele-auth/token/ci", "sha256 " + HASH);
-                  return new Admitted();
-                });
+            return CompletableFuture.supplyAsync(() -> {
+              write("stele-auth/token/ci", "sha256 " + HASH);
+              return new Admitted();
+            });
           }
         };
     assertThat(write(encrypted(), SHOWN).status().isOk()).isTrue();

@@ -72,22 +72,20 @@ final class WatchMemoryTest {
     await()
         .atMost(MAX_WAIT)
         .during(Duration.ofMillis(1_200))
-        .until(
-            () -> {
-              node.nanos.addAndGet(CallLimits.STALL_TIME.toNanos() / 4);
-              return node.memory().clientBytes(Purpose.BACKLOG) > 0 && cutStreams() == 0;
-            });
+        .until(() -> {
+          node.nanos.addAndGet(CallLimits.STALL_TIME.toNanos() / 4);
+          return node.memory().clientBytes(Purpose.BACKLOG) > 0 && cutStreams() == 0;
+        });
 
     try (Account other = node.memory().open("other")) {
       other.reserve(Purpose.REQUEST, HEAP_BYTES, Duration.ofDays(1), Runnable::run, any -> {});
 
       await()
           .atMost(MAX_WAIT)
-          .until(
-              () -> {
-                node.nanos.addAndGet(CallLimits.STALL_TIME.toNanos() / 4);
-                return cutStreams() == 1;
-              });
+          .until(() -> {
+            node.nanos.addAndGet(CallLimits.STALL_TIME.toNanos() / 4);
+            return cutStreams() == 1;
+          });
     }
     await().atMost(MAX_WAIT).until(() -> node.memory().clientBytes(Purpose.BACKLOG) == 0);
   }

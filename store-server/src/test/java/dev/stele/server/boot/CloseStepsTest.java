@@ -29,14 +29,12 @@ final class CloseStepsTest {
     IllegalStateException second = new IllegalStateException("second");
     CloseSteps closing =
         new CloseSteps()
-            .then(
-                () -> {
-                  throw first;
-                })
-            .then(
-                () -> {
-                  throw second;
-                })
+            .then(() -> {
+              throw first;
+            })
+            .then(() -> {
+              throw second;
+            })
             .then(() -> done.add("last"));
     Throwable thrown = catchThrowable(closing::run);
     assertThat(done).containsExactly("last");

@@ -90,15 +90,14 @@ final class DataRestoreTest {
   @ParameterizedTest
   @EnumSource(Step.class)
   void crashLeavesCompleteOrRepeatableRestore(Step at) throws IOException {
-    assertThatThrownBy(
-            () ->
-                restore(
-                    snapshot,
-                    step -> {
-                      if (step == at) {
-                        throw new Killed();
-                      }
-                    }))
+    assertThatThrownBy(() ->
+            restore(
+                snapshot,
+                step -> {
+                  if (step == at) {
+                    throw new Killed();
+                  }
+                }))
         .isInstanceOf(Killed.class);
     if (at == Step.NAMED) {
       DataDirectory.open(data(), "stele", "n0").close();

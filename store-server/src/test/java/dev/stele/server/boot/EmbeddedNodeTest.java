@@ -121,10 +121,9 @@ final class EmbeddedNodeTest {
     StoreConfig config = config().build();
     StoreServer.Options failing =
         StoreServer.Options.embedded()
-            .withMeters(
-                registry -> {
-                  throw new NoClassDefFoundError("injected");
-                });
+            .withMeters(registry -> {
+              throw new NoClassDefFoundError("injected");
+            });
     assertThatThrownBy(() -> StoreServer.start(config, failing)).hasMessage("injected");
     assertThat(threadsOfTheNode()).isEmpty();
     StoreServer.start(config).kill();
@@ -209,13 +208,12 @@ final class EmbeddedNodeTest {
     StoreConfig config = config().build();
     StoreServer.Options options =
         StoreServer.Options.embedded()
-            .withTicker(
-                () -> {
-                  if (failing.get() && Thread.currentThread().getName().startsWith(thread)) {
-                    throw new StackOverflowError("injected");
-                  }
-                  return System.nanoTime();
-                });
+            .withTicker(() -> {
+              if (failing.get() && Thread.currentThread().getName().startsWith(thread)) {
+                throw new StackOverflowError("injected");
+              }
+              return System.nanoTime();
+            });
     try (StoreServer node = StoreServer.start(config, options)) {
       assertThat(node.awaitReady(SOON)).isTrue();
       failing.set(true);

@@ -41,12 +41,11 @@ final class IdleThreadsTest {
       await("threads that each notice of an election wakes")
           .atMost(LIMIT)
           .pollInterval(Duration.ofMillis(2))
-          .until(
-              () -> {
-                notifyListeners(cluster);
-                return woken.stream()
-                    .allMatch(it -> waits(it) - before.get(it) > 2 * LIMIT.toSeconds());
-              });
+          .until(() -> {
+            notifyListeners(cluster);
+            return woken.stream()
+                .allMatch(it -> waits(it) - before.get(it) > 2 * LIMIT.toSeconds());
+          });
 
       assertThatANewLeaderNotifiesItsListeners(cluster);
     }
@@ -68,12 +67,11 @@ final class IdleThreadsTest {
     await()
         .atMost(LIMIT)
         .pollInterval(Duration.ofSeconds(2))
-        .untilAsserted(
-            () -> {
-              awake.keySet().removeIf(it -> waits(it) - awake.get(it) <= 2 * MAX_WAITS_PER_SECOND);
-              awake.replaceAll((thread, before) -> waits(thread));
-              assertThat(awake.keySet()).as("threads that poll").isEmpty();
-            });
+        .untilAsserted(() -> {
+          awake.keySet().removeIf(it -> waits(it) - awake.get(it) <= 2 * MAX_WAITS_PER_SECOND);
+          awake.replaceAll((thread, before) -> waits(thread));
+          assertThat(awake.keySet()).as("threads that poll").isEmpty();
+        });
   }
 
   private static void assertThatANewLeaderNotifiesItsListeners(LocalCluster cluster)
@@ -82,12 +80,11 @@ final class IdleThreadsTest {
     for (int node = 0; node < NODES; node++) {
       Leadership leadership = leadership(cluster, node);
       long term = leadership.standing().term();
-      leadership.onElected(
-          () -> {
-            if (leadership.standing().ready() && leadership.standing().term() > term) {
-              elected.complete(true);
-            }
-          });
+      leadership.onElected(() -> {
+        if (leadership.standing().ready() && leadership.standing().term() > term) {
+          elected.complete(true);
+        }
+      });
     }
     cluster.stop(cluster.awaitLeader(LIMIT));
     assertThat(elected).succeedsWithin(LIMIT);

@@ -81,11 +81,10 @@ final class LifecycleDriverTest {
         LifecycleDriver.open(
             config,
             StoreServer.Options.embedded()
-                .withApplied(
-                    store -> {
-                      whileClosed.run();
-                      return store;
-                    }),
+                .withApplied(store -> {
+                  whileClosed.run();
+                  return store;
+                }),
             (what, cause) -> faults.add(what + ": " + cause));
     node = driver.node();
     driver.start(() -> faults.add("removed"));

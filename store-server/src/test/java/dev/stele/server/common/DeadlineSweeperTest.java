@@ -29,11 +29,10 @@ final class DeadlineSweeperTest {
     AtomicInteger rounds = new AtomicInteger();
     AtomicBoolean waits = new AtomicBoolean();
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS)) {
-      sweep.add(
-          now -> {
-            rounds.incrementAndGet();
-            return waits.get();
-          });
+      sweep.add(now -> {
+        rounds.incrementAndGet();
+        return waits.get();
+      });
       sweep.start();
       await().during(Duration.ofMillis(100)).until(() -> rounds.get() <= 3);
       waits.set(true);
@@ -63,13 +62,12 @@ final class DeadlineSweeperTest {
   void armingNeverLosesWakeUp() {
     ConcurrentLinkedQueue<CompletableFuture<Void>> waiting = new ConcurrentLinkedQueue<>();
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS)) {
-      sweep.add(
-          now -> {
-            for (var one = waiting.poll(); one != null; one = waiting.poll()) {
-              one.complete(null);
-            }
-            return !waiting.isEmpty();
-          });
+      sweep.add(now -> {
+        for (var one = waiting.poll(); one != null; one = waiting.poll()) {
+          one.complete(null);
+        }
+        return !waiting.isEmpty();
+      });
       sweep.start();
       for (int i = 0; i < 500; i++) {
         CompletableFuture<Void> one = new CompletableFuture<>();
@@ -87,16 +85,15 @@ final class DeadlineSweeperTest {
     AtomicInteger rounds = new AtomicInteger();
     CompletableFuture<Void> expired = new CompletableFuture<>();
     try (DeadlineSweeper sweep = new DeadlineSweeper(ticker, FAULTS)) {
-      sweep.add(
-          now -> {
-            rounds.incrementAndGet();
-            if (now - deadline >= 0) {
-              expired.complete(null);
-            } else {
-              sweep.armFor(deadline);
-            }
-            return false;
-          });
+      sweep.add(now -> {
+        rounds.incrementAndGet();
+        if (now - deadline >= 0) {
+          expired.complete(null);
+        } else {
+          sweep.armFor(deadline);
+        }
+        return false;
+      });
       sweep.start();
       await().until(() -> rounds.get() > 3);
 
@@ -112,11 +109,10 @@ final class DeadlineSweeperTest {
     DeadlineSweeper sweep = new DeadlineSweeper(ticker, FAULTS);
     long deadline = ticker.in(60_000);
     AtomicBoolean ended = new AtomicBoolean();
-    sweep.add(
-        now -> {
-          ended.compareAndSet(false, now - deadline >= 0);
-          return !ended.get();
-        });
+    sweep.add(now -> {
+      ended.compareAndSet(false, now - deadline >= 0);
+      return !ended.get();
+    });
     sweep.sweep();
     assertThat(ended).isFalse();
     sweep.close();
@@ -129,13 +125,12 @@ final class DeadlineSweeperTest {
     try (DeadlineSweeper sweep =
         new DeadlineSweeper(Ticker.SYSTEM, (what, cause) -> fatal.countDown())) {
       AtomicBoolean once = new AtomicBoolean(true);
-      sweep.add(
-          now -> {
-            if (once.getAndSet(false)) {
-              throw new IllegalStateException("broken");
-            }
-            return false;
-          });
+      sweep.add(now -> {
+        if (once.getAndSet(false)) {
+          throw new IllegalStateException("broken");
+        }
+        return false;
+      });
       sweep.start();
       assertThat(fatal.await(10, TimeUnit.SECONDS)).isTrue();
     }

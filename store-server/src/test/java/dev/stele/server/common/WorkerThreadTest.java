@@ -34,13 +34,12 @@ final class WorkerThreadTest {
   void noWakeUpIsLost() throws InterruptedException {
     Queue<CountDownLatch> items = new ConcurrentLinkedQueue<>();
     try (WorkerThread thread =
-        start(
-            () -> {
-              for (var item = items.poll(); item != null; item = items.poll()) {
-                item.countDown();
-              }
-              return WorkerThread.UNTIL_WOKEN;
-            })) {
+        start(() -> {
+          for (var item = items.poll(); item != null; item = items.poll()) {
+            item.countDown();
+          }
+          return WorkerThread.UNTIL_WOKEN;
+        })) {
       for (int i = 0; i < 20_000; i++) {
         CountDownLatch item = new CountDownLatch(1);
         items.add(item);
@@ -56,14 +55,13 @@ final class WorkerThreadTest {
     CountDownLatch inStep = new CountDownLatch(1);
     CountDownLatch proceed = new CountDownLatch(1);
     try (WorkerThread thread =
-        start(
-            () -> {
-              if (steps.incrementAndGet() == 1) {
-                inStep.countDown();
-                proceed.await();
-              }
-              return AN_HOUR;
-            })) {
+        start(() -> {
+          if (steps.incrementAndGet() == 1) {
+            inStep.countDown();
+            proceed.await();
+          }
+          return AN_HOUR;
+        })) {
       inStep.await();
       assertThat(thread.isWoken()).isFalse();
       thread.wake();
@@ -112,21 +110,19 @@ final class WorkerThreadTest {
     CountDownLatch inStep = new CountDownLatch(1);
     CountDownLatch proceed = new CountDownLatch(1);
     WorkerThread thread =
-        start(
-            () -> {
-              inStep.countDown();
-              proceed.await();
-              return 0;
-            });
+        start(() -> {
+          inStep.countDown();
+          proceed.await();
+          return 0;
+        });
     inStep.await();
     AtomicReference<Boolean> kept = new AtomicReference<>();
     Thread closer =
-        new Thread(
-            () -> {
-              Thread.currentThread().interrupt();
-              thread.close();
-              kept.set(Thread.interrupted() && !thread.isAlive());
-            });
+        new Thread(() -> {
+          Thread.currentThread().interrupt();
+          thread.close();
+          kept.set(Thread.interrupted() && !thread.isAlive());
+        });
     closer.start();
     await().until(() -> closer.getState() == Thread.State.WAITING);
     proceed.countDown();
@@ -138,11 +134,10 @@ final class WorkerThreadTest {
   void failingStepReportsFaultAndStopsWorker() {
     IllegalStateException broken = new IllegalStateException("broken");
     try (WorkerThread thread =
-        start(
-            () -> {
-              steps.incrementAndGet();
-              throw broken;
-            })) {
+        start(() -> {
+          steps.incrementAndGet();
+          throw broken;
+        })) {
       await().until(() -> !thread.isAlive());
       thread.wake();
     }
@@ -173,12 +168,11 @@ final class WorkerThreadTest {
   void exceptionFromInterruptedStepIsNotAFault() throws InterruptedException {
     CountDownLatch inStep = new CountDownLatch(1);
     WorkerThread thread =
-        start(
-            () -> {
-              inStep.countDown();
-              new CountDownLatch(1).await();
-              return 0;
-            });
+        start(() -> {
+          inStep.countDown();
+          new CountDownLatch(1).await();
+          return 0;
+        });
     inStep.await();
     thread.interrupt();
     assertThat(thread.isAlive()).isFalse();
@@ -190,12 +184,11 @@ final class WorkerThreadTest {
     CountDownLatch inStep = new CountDownLatch(1);
     CountDownLatch proceed = new CountDownLatch(1);
     WorkerThread thread =
-        start(
-            () -> {
-              inStep.countDown();
-              proceed.await();
-              return 0;
-            });
+        start(() -> {
+          inStep.countDown();
+          proceed.await();
+          return 0;
+        });
     inStep.await();
     thread.close(Duration.ofMillis(20));
     assertThat(thread.isAlive()).isTrue();

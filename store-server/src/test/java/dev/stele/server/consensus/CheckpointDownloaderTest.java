@@ -238,10 +238,9 @@ final class CheckpointDownloaderTest {
     committed.set(5);
     await()
         .atMost(SOON)
-        .until(
-            () -> {
-              need(90);
-              return copies.get() > 0;
-            });
+        .until(() -> {
+          need(90);
+          return copies.get() > 0;
+        });
   }
 }

@@ -107,12 +107,11 @@ final class ConsensusMetricsTest {
     metrics.refresh();
     AtomicBoolean done = new AtomicBoolean();
     CompletableFuture<Void> renewing =
-        CompletableFuture.runAsync(
-            () -> {
-              while (!done.get()) {
-                metrics.refresh();
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (!done.get()) {
+            metrics.refresh();
+          }
+        });
     try {
       for (int i = 0; i < 3_000; i++) {
         assertThat(meters.scrape()).contains("stele_facts", "stele_raft_lag");

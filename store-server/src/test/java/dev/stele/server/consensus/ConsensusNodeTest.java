@@ -80,19 +80,15 @@ final class ConsensusNodeTest {
       TestNode leader = cluster.leader();
       leader.consensus.overloadedWhile(() -> true);
       await()
-          .until(
-              () ->
-                  cluster.up().stream()
-                      .allMatch(
-                          node ->
-                              node.consensus.raft().electionTimeouts().minRpcTimeoutMs() == 1_000));
+          .until(() ->
+              cluster.up().stream()
+                  .allMatch(
+                      node -> node.consensus.raft().electionTimeouts().minRpcTimeoutMs() == 1_000));
       cluster.links.isolate(leader.id);
       await()
           .atMost(TestNode.MAX_WAIT)
-          .until(
-              () ->
-                  cluster.up().stream()
-                      .anyMatch(node -> !node.id.equals(leader.id) && node.leads()));
+          .until(() ->
+              cluster.up().stream().anyMatch(node -> !node.id.equals(leader.id) && node.leads()));
     }
   }
 
@@ -203,14 +199,13 @@ final class ConsensusNodeTest {
         new TestCluster.Plan(directory)
             .settings(
                 it -> it.withElectionTimeouts(electionTimeout, electionTimeout.plusSeconds(5)))
-            .properties(
-                (id, properties) -> {
-                  int first = id.equals("n1") ? 1_500 : 10_000;
-                  Rpc.setFirstElectionTimeoutMin(
-                      properties, TimeDuration.valueOf(first, TimeUnit.MILLISECONDS));
-                  Rpc.setFirstElectionTimeoutMax(
-                      properties, TimeDuration.valueOf(first + 100, TimeUnit.MILLISECONDS));
-                });
+            .properties((id, properties) -> {
+              int first = id.equals("n1") ? 1_500 : 10_000;
+              Rpc.setFirstElectionTimeoutMin(
+                  properties, TimeDuration.valueOf(first, TimeUnit.MILLISECONDS));
+              Rpc.setFirstElectionTimeoutMax(
+                  properties, TimeDuration.valueOf(first + 100, TimeUnit.MILLISECONDS));
+            });
     try (TestCluster cluster = plan.start()) {
       cluster.write(KEY, "blue");
       cluster.awaitEqualStates();
@@ -270,17 +265,16 @@ final class ConsensusNodeTest {
     TestCluster.Plan plan =
         new TestCluster.Plan(directory)
             .nodes(1)
-            .wrapping(
-                (id, store) ->
-                    new DelegatingStore(store) {
-                      @Override
-                      public void commit(LogPosition at, EntryEffects effects) {
-                        if (broken.contains(id)) {
-                          throw new IllegalStateException("broken on purpose");
-                        }
-                        super.commit(at, effects);
-                      }
-                    });
+            .wrapping((id, store) ->
+                new DelegatingStore(store) {
+                  @Override
+                  public void commit(LogPosition at, EntryEffects effects) {
+                    if (broken.contains(id)) {
+                      throw new IllegalStateException("broken on purpose");
+                    }
+                    super.commit(at, effects);
+                  }
+                });
     try (TestCluster cluster = plan.start()) {
       cluster.write(KEY, "blue");
       TestNode node = cluster.leader();
@@ -336,20 +330,18 @@ final class ConsensusNodeTest {
           .atMost(TestNode.MAX_WAIT)
           // The gauges of kinds and peers come with the first look at them.
           .ignoreExceptionsInstanceOf(MeterNotFoundException.class)
-          .untilAsserted(
-              () -> {
-                // A busy machine may elect another leader meanwhile.
-                TestNode leader = cluster.leader();
-                TestNode follower = follower(cluster);
-                assertThat(gauge(leader, "stele.leader")).isOne();
-                assertThat(gauge(follower, "stele.leader")).isZero();
-                assertThat(gauge(leader, "stele.term"))
-                    .isEqualTo((double) leader.standing().term());
-                assertThat(gauge(follower, "stele.revision"))
-                    .isEqualTo((double) States.of(follower.store).meta().revision());
-                assertThat(gauge(follower, "stele.facts", "kind", "desired")).isOne();
-                assertThat(gauge(leader, "stele.raft.lag", "peer", follower.id)).isZero();
-              });
+          .untilAsserted(() -> {
+            // A busy machine may elect another leader meanwhile.
+            TestNode leader = cluster.leader();
+            TestNode follower = follower(cluster);
+            assertThat(gauge(leader, "stele.leader")).isOne();
+            assertThat(gauge(follower, "stele.leader")).isZero();
+            assertThat(gauge(leader, "stele.term")).isEqualTo((double) leader.standing().term());
+            assertThat(gauge(follower, "stele.revision"))
+                .isEqualTo((double) States.of(follower.store).meta().revision());
+            assertThat(gauge(follower, "stele.facts", "kind", "desired")).isOne();
+            assertThat(gauge(leader, "stele.raft.lag", "peer", follower.id)).isZero();
+          });
       assertThat(cluster.leader().meters.get("stele.apply").timer().count()).isPositive();
     }
   }
@@ -384,15 +376,14 @@ final class ConsensusNodeTest {
   private static Map<String, String> threadsOf(String id, Set<Thread> before) {
     Map<String, String> found = new TreeMap<>();
     Thread.getAllStackTraces()
-        .forEach(
-            (thread, stack) -> {
-              String name = thread.getName();
-              boolean isItsOwn =
-                  name.contains(id + "@") || name.contains(id + "-") || name.endsWith("-" + id);
-              if (isItsOwn && thread.isAlive() && !before.contains(thread)) {
-                found.put(name, Arrays.toString(stack));
-              }
-            });
+        .forEach((thread, stack) -> {
+          String name = thread.getName();
+          boolean isItsOwn =
+              name.contains(id + "@") || name.contains(id + "-") || name.endsWith("-" + id);
+          if (isItsOwn && thread.isAlive() && !before.contains(thread)) {
+            found.put(name, Arrays.toString(stack));
+          }
+        });
     return found;
   }
 

@@ -113,11 +113,10 @@ final class FailedAppenderTest {
       // The follower's entry 0 may be that of a leader that never committed it.
       await()
           .atMost(TestNode.MAX_WAIT)
-          .until(
-              () -> {
-                follower.setNextIndex(0);
-                return RatisSenders.heartbeatCommit(sender) < 0;
-              });
+          .until(() -> {
+            follower.setNextIndex(0);
+            return RatisSenders.heartbeatCommit(sender) < 0;
+          });
 
       // Once the follower has flushed later entries, it cannot accept those after its snapshot.
       RatisSenders.reportInstalled(sender, 0);

@@ -29,13 +29,8 @@ final class LaggingSuccessorTest {
       cluster.write("config/second", "2");
 
       FutureTask<Boolean> transfer =
-          new FutureTask<>(
-              () ->
-                  leader
-                      .consensus
-                      .raft()
-                      .resignation()
-                      .handOverTo(successor.id, TestNode.MAX_WAIT));
+          new FutureTask<>(() ->
+              leader.consensus.raft().resignation().handOverTo(successor.id, TestNode.MAX_WAIT));
       new Thread(transfer).start();
       await().atMost(TestNode.MAX_WAIT).until(() -> refusesWrites(leader));
       cluster.links.heal(successor.id);

@@ -49,11 +49,10 @@ final class MapIntake implements Receiver {
       synchronized (MapIntake.this) {
         return manifest.files().stream()
             .filter(file -> files.get(file.name()).size() < file.bytes())
-            .map(
-                file -> {
-                  long there = files.get(file.name()).size();
-                  return new Missing(file.name(), there, file.bytes() - there);
-                })
+            .map(file -> {
+              long there = files.get(file.name()).size();
+              return new Missing(file.name(), there, file.bytes() - there);
+            })
             .findFirst();
       }
     }

@@ -32,11 +32,10 @@ final class SlowElectionTest {
             .settings(
                 plain -> plain.withElectionTimeouts(Duration.ofMillis(100), Duration.ofMillis(200)))
             .properties(nodes::put)
-            .disk(
-                file -> {
-                  slowSync();
-                  nodes.values().forEach(it -> firstTimeouts.add(firstTimeoutMillis(it)));
-                })
+            .disk(file -> {
+              slowSync();
+              nodes.values().forEach(it -> firstTimeouts.add(firstTimeoutMillis(it)));
+            })
             .start()) {
       cluster.write("config/a", "before");
       assertThat(firstTimeouts).as("the first election backs off too").anyMatch(it -> it > 200);

@@ -190,11 +190,10 @@ final class CrashProcess {
   private void published(LogPosition durable) {
     say("published", durable.index());
     published.release();
-    maintenance.execute(
-        () -> {
-          say("snapshot", replica.snapshotIndex());
-          replica.maintain();
-        });
+    maintenance.execute(() -> {
+      say("snapshot", replica.snapshotIndex());
+      replica.maintain();
+    });
   }
 
   /** Lets the disk keep up, so that a log has many flushes. */

@@ -51,11 +51,10 @@ final class DiagnosticsBoundsTest {
   void concurrentCallersShareARunButNotItsOldResult() {
     List<CompletableFuture<String>> runs = new ArrayList<>();
     SingleFlight<String> flight =
-        new SingleFlight<>(
-            () -> {
-              runs.add(new CompletableFuture<>());
-              return runs.get(runs.size() - 1);
-            });
+        new SingleFlight<>(() -> {
+          runs.add(new CompletableFuture<>());
+          return runs.get(runs.size() - 1);
+        });
     List<CompletableFuture<String>> callers = List.of(flight.get(), flight.get());
     runs.get(0).completeExceptionally(new IllegalStateException());
     assertThat(callers).allMatch(CompletableFuture::isCompletedExceptionally);

@@ -120,11 +120,10 @@ final class DiagnosticsServiceTest {
           .untilAsserted(() -> assertThat(findings()).contains("link-down[n0, n" + other + "]"));
       await()
           .atMost(MAX_WAIT)
-          .untilAsserted(
-              () ->
-                  assertThat(tooManySlowCalls())
-                      .hasSize(DiagnosticsService.LISTS_MAX)
-                      .allMatch(response -> response.getMissing(0).getId().equals("n" + other)));
+          .untilAsserted(() ->
+              assertThat(tooManySlowCalls())
+                  .hasSize(DiagnosticsService.LISTS_MAX)
+                  .allMatch(response -> response.getMissing(0).getId().equals("n" + other)));
     } finally {
       cluster.mend();
     }
@@ -150,26 +149,22 @@ final class DiagnosticsServiceTest {
         .isEqualTo(200);
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () ->
-                assertThat(clients())
-                    .allMatch(
-                        client ->
-                            client.getReceivedBytes() > 0
-                                && client.getSentBytes() > 0
-                                && client.getHost().equals("127.0.0.1"))
-                    .filteredOn(client -> !client.getNode().equals("n0"))
-                    .extracting(
-                        client ->
-                            List.of(
-                                    client.getNode(),
-                                    client.getProtocol(),
-                                    client.getUserAgent(),
-                                    client.getCalls(),
-                                    client.getRejected())
-                                .toString())
-                    .containsExactlyInAnyOrder(
-                        "[n1, json, script, 1, 1]", "[n2, etcd, script, 1, 0]"));
+        .untilAsserted(() ->
+            assertThat(clients())
+                .allMatch(client ->
+                    client.getReceivedBytes() > 0
+                        && client.getSentBytes() > 0
+                        && client.getHost().equals("127.0.0.1"))
+                .filteredOn(client -> !client.getNode().equals("n0"))
+                .extracting(client ->
+                    List.of(
+                            client.getNode(),
+                            client.getProtocol(),
+                            client.getUserAgent(),
+                            client.getCalls(),
+                            client.getRejected())
+                        .toString())
+                .containsExactlyInAnyOrder("[n1, json, script, 1, 1]", "[n2, etcd, script, 1, 0]"));
   }
 
   @Test
@@ -189,13 +184,11 @@ final class DiagnosticsServiceTest {
             .setPrefix(ByteString.copyFromUtf8("config/" + "x".repeat(400)));
         watch.sendMessage(request.build());
       }
-      awaitClient(
-          client ->
-              client.getUserAgent().startsWith("holder") && client.getMemoryBytes() > 1 << 20);
+      awaitClient(client ->
+          client.getUserAgent().startsWith("holder") && client.getMemoryBytes() > 1 << 20);
       watch.cancel("done", null);
-      awaitClient(
-          client ->
-              client.getUserAgent().startsWith("holder") && client.getMemoryBytes() < 256 << 10);
+      awaitClient(client ->
+          client.getUserAgent().startsWith("holder") && client.getMemoryBytes() < 256 << 10);
     } finally {
       own.shutdownNow();
     }
@@ -223,11 +216,10 @@ final class DiagnosticsServiceTest {
           own.newCall(PipelineGrpc.getExchangeMethod(), CallOptions.DEFAULT);
       pipeline.start(new ClientCall.Listener<>() {}, new Metadata());
       pipeline.sendMessage(batch.build());
-      awaitClient(
-          client ->
-              client.getUserAgent().startsWith("busy")
-                  && client.getWatchStreams() == 0
-                  && client.getCalls() == 12);
+      awaitClient(client ->
+          client.getUserAgent().startsWith("busy")
+              && client.getWatchStreams() == 0
+              && client.getCalls() == 12);
     } finally {
       own.shutdownNow();
     }
@@ -248,10 +240,8 @@ final class DiagnosticsServiceTest {
     await().atMost(MAX_WAIT).until(() -> diagnostics().timeline(request).getPointsCount() > 0);
     long millis = diagnostics().timeline(request).getPoints(0).getTimeMillis();
     assertThat(millis).isBetween(beforeMillis, System.currentTimeMillis());
-    assertThatThrownBy(
-            () ->
-                diagnostics()
-                    .timeline(request.toBuilder().setFromRevision(3).setToRevision(2).build()))
+    assertThatThrownBy(() ->
+            diagnostics().timeline(request.toBuilder().setFromRevision(3).setToRevision(2).build()))
         .hasMessageContaining("from_revision must be at most 2, but is 3");
   }
 
@@ -291,23 +281,18 @@ final class DiagnosticsServiceTest {
             .toList();
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () -> {
-              int leader = cluster.awaitLeader(MAX_WAIT);
-              ManagedChannel own = connect(leader, "inspector");
-              try {
-                InspectResponse node =
-                    DiagnosticsGrpc.newBlockingStub(own)
-                        .inspect(InspectRequest.getDefaultInstance());
-                assertThat(node.getReadingsList())
-                    .extracting(Reading::getName)
-                    .containsAll(expected);
-                assertThat(node.getStatus().getWeb()).isEqualTo(cluster.webEndpoints().get(leader));
-                assertThat(node.getStatus().getEtcd())
-                    .isEqualTo(cluster.etcdEndpoints().get(leader));
-              } finally {
-                own.shutdownNow();
-              }
-            });
+        .untilAsserted(() -> {
+          int leader = cluster.awaitLeader(MAX_WAIT);
+          ManagedChannel own = connect(leader, "inspector");
+          try {
+            InspectResponse node =
+                DiagnosticsGrpc.newBlockingStub(own).inspect(InspectRequest.getDefaultInstance());
+            assertThat(node.getReadingsList()).extracting(Reading::getName).containsAll(expected);
+            assertThat(node.getStatus().getWeb()).isEqualTo(cluster.webEndpoints().get(leader));
+            assertThat(node.getStatus().getEtcd()).isEqualTo(cluster.etcdEndpoints().get(leader));
+          } finally {
+            own.shutdownNow();
+          }
+        });
   }
 }

@@ -153,11 +153,8 @@ final class DoctorTest {
   @Test
   void soDoesAFollowerThatCannotCallIt() {
     nodes.remove(0);
-    nodes.forEach(
-        node ->
-            node.getStatusBuilder()
-                .setHealthy(false)
-                .setDetail("cannot call the leader n0 at h:1"));
+    nodes.forEach(node ->
+        node.getStatusBuilder().setHealthy(false).setDetail("cannot call the leader n0 at h:1"));
     assertThat(rules()).containsExactly("not-ready[n1, n2]", "not-inspected[n0]");
   }
 

@@ -110,16 +110,15 @@ final class FindingTest {
       Map<String, Integer> states = new TreeMap<>();
       String[] said =
           IntStream.range(0, size)
-              .mapToObj(
-                  node -> {
-                    String name = String.valueOf((char) ('a' + node));
-                    int hash = random.nextInt(hashes);
-                    if (random.nextInt(4) == 0) {
-                      return name + "=?";
-                    }
-                    states.put(name, hash);
-                    return name + "=" + hash;
-                  })
+              .mapToObj(node -> {
+                String name = String.valueOf((char) ('a' + node));
+                int hash = random.nextInt(hashes);
+                if (random.nextInt(4) == 0) {
+                  return name + "=?";
+                }
+                states.put(name, hash);
+                return name + "=" + hash;
+              })
               .toArray(String[]::new);
       List<Set<String>> voters =
           List.of(

@@ -219,14 +219,13 @@ final class SimHolder {
             node.deadlineNanos(world.between(50, 1_500)),
             waitedSinceNanos);
     var unused =
-        waiter.whenComplete(
-            (turn, failure) -> {
-              if (turn instanceof LeaseRequests.Turn.Yours yours) {
-                acquire(node, sentOwn, () -> done(node, waiter, yours));
-              } else {
-                message(() -> asking = false, () -> asking = false);
-              }
-            });
+        waiter.whenComplete((turn, failure) -> {
+          if (turn instanceof LeaseRequests.Turn.Yours yours) {
+            acquire(node, sentOwn, () -> done(node, waiter, yours));
+          } else {
+            message(() -> asking = false, () -> asking = false);
+          }
+        });
     node.join(waiter);
     if (world.oneIn(8)) {
       world.within(

@@ -331,16 +331,15 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
     world.in(
         appliedNanos - world.nowNanos(),
         () ->
-            receive(
-                () -> {
-                  applied = Math.max(applied, index + 1);
-                  if (!entry.changes.isEmpty()) {
-                    post(() -> changed(entry));
-                  }
-                  if (entry.proposer == this) {
-                    entry.announce(new Proposal.Decided(entry.result));
-                  }
-                }));
+            receive(() -> {
+              applied = Math.max(applied, index + 1);
+              if (!entry.changes.isEmpty()) {
+                post(() -> changed(entry));
+              }
+              if (entry.proposer == this) {
+                entry.announce(new Proposal.Decided(entry.result));
+              }
+            }));
   }
 
   private void changed(Entry entry) {
@@ -354,11 +353,10 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
 
   void renew(SimRenewal renewal) {
     renewals.add(renewal);
-    post(
-        () -> {
-          cluster.evaluate.reported(this, renewal);
-          lessor.renew(renewal);
-        });
+    post(() -> {
+      cluster.evaluate.reported(this, renewal);
+      lessor.renew(renewal);
+    });
   }
 
   /** Whether a caller's thread may run the Lessor, as in {@link LeaseManager}. */
@@ -390,11 +388,10 @@ final class SimNode implements LeaseSource, LeaseEffects, LeaseNotes {
       cluster.evaluate.immediateTurns++;
       return;
     }
-    post(
-        () -> {
-          inLine.add(waiter);
-          lessor.join(waiter);
-        });
+    post(() -> {
+      inLine.add(waiter);
+      lessor.join(waiter);
+    });
   }
 
   void leave(Waiter waiter) {

@@ -117,9 +117,8 @@ final class LeaderTasksTest {
     claims.owned(3, 1);
     await()
         .atMost(Duration.ofSeconds(10))
-        .untilAsserted(
-            () ->
-                assertThat(faults).containsExactly("background maintenance on the leader failed"));
+        .untilAsserted(() ->
+            assertThat(faults).containsExactly("background maintenance on the leader failed"));
     leaderTasks.close();
   }
 

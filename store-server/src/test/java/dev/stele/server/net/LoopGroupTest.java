@@ -30,10 +30,9 @@ final class LoopGroupTest {
 
   private static void assertCloses(LoopGroup group, Channel channel) throws InterruptedException {
     assertThat(group.register(channel).await().isSuccess()).isTrue();
-    group.execute(
-        () -> {
-          Future<?> unused = group.shutdownGracefully(0, 2, TimeUnit.SECONDS);
-        });
+    group.execute(() -> {
+      Future<?> unused = group.shutdownGracefully(0, 2, TimeUnit.SECONDS);
+    });
 
     assertThat(group.awaitTermination(30, TimeUnit.SECONDS)).isTrue();
     assertThat(channel.isOpen()).isFalse();

@@ -43,12 +43,11 @@ final class PeerProxyTest {
       // The selector is the JVM's, and channels of earlier tests may still be reconnecting.
       List<String> own =
           Stream.of(0, 1)
-              .flatMap(
-                  node ->
-                      Stream.of(
-                          cluster.address(node).api(),
-                          cluster.address(node).raft(),
-                          cluster.node(node).httpAddress().toString()))
+              .flatMap(node ->
+                  Stream.of(
+                      cluster.address(node).api(),
+                      cluster.address(node).raft(),
+                      cluster.node(node).httpAddress().toString()))
               .toList();
       assertThat(asked)
           .noneMatch(

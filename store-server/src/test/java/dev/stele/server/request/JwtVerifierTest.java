@@ -136,12 +136,9 @@ final class JwtVerifierTest {
             "is not valid before",
             "\"revoked\":{\"revoked_at\":" + hourAgo + "}",
             "is 'revoked'")
-        .forEach(
-            (member, why) ->
-                assertThat(
-                        JwtVerifier.verify(jwt, issuer("{" + member + "," + key.substring(1)), NOW))
-                    .isInstanceOfSatisfying(
-                        Invalid.class, bad -> assertThat(bad.why()).contains(why)));
+        .forEach((member, why) ->
+            assertThat(JwtVerifier.verify(jwt, issuer("{" + member + "," + key.substring(1)), NOW))
+                .isInstanceOfSatisfying(Invalid.class, bad -> assertThat(bad.why()).contains(why)));
     String forSignatures = "{\"use\":\"sig\",\"alg\":\"ES256\",\"key_ops\":[\"verify\"],";
     Permissions both =
         issuer("{\"use\":\"enc\"," + key.substring(1), forSignatures + key.substring(1));

@@ -87,12 +87,11 @@ final class LeaderLinkTest {
   private void pass(int periods) {
     for (int i = 0; i < 2 * periods; i++) {
       nanos += LeaderLink.PROBE_EVERY.toNanos() / 2;
-      link.tick(
-          node -> {
-            CompletableFuture<Optional<String>> probe = new CompletableFuture<>();
-            probes.add(probe);
-            return probe;
-          });
+      link.tick(node -> {
+        CompletableFuture<Optional<String>> probe = new CompletableFuture<>();
+        probes.add(probe);
+        return probe;
+      });
     }
   }
 }

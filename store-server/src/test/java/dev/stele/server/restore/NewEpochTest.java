@@ -98,26 +98,26 @@ final class NewEpochTest {
   @CsvSource(
       textBlock =
           """
-      # level, epoch, revision, --epoch, --revisions, digits
-      7, 0, 12, , , 14
-      7, 0, 12, 3, , 14
-      7, 0, 12, 1790000000, , 14
-      7, 0, 12, 50, , 16
-      7, 0, 12, , LONG, 16
-      7, 7, 7696581394444, , , 14
-      7, 20, 21990232555532, , , 16
-      7, 1799999990, 14559686819852, , , 14
-      7, 1799999990, 14559686819852, 50, , 14
-      7, 1799999990, 14559686819852, , LONG, 16
-      7, 0, 14559686819852, , , 14
-      7, 0, 14559686819852, , LONG, 16
-      7, 0, 100000000000000, , , 16
-      7, 1799999990, 1887436789514252, , , 16
-      7, 0, 1887436789514252, , , 16
-      6, 0, 12, , , 16
-      6, 0, 12, , SHORT, 14
-      6, 1799999990, 1887436789514252, , , 16
-      """)
+          # level, epoch, revision, --epoch, --revisions, digits
+          7, 0, 12, , , 14
+          7, 0, 12, 3, , 14
+          7, 0, 12, 1790000000, , 14
+          7, 0, 12, 50, , 16
+          7, 0, 12, , LONG, 16
+          7, 7, 7696581394444, , , 14
+          7, 20, 21990232555532, , , 16
+          7, 1799999990, 14559686819852, , , 14
+          7, 1799999990, 14559686819852, 50, , 14
+          7, 1799999990, 14559686819852, , LONG, 16
+          7, 0, 14559686819852, , , 14
+          7, 0, 14559686819852, , LONG, 16
+          7, 0, 100000000000000, , , 16
+          7, 1799999990, 1887436789514252, , , 16
+          7, 0, 1887436789514252, , , 16
+          6, 0, 12, , , 16
+          6, 0, 12, , SHORT, 14
+          6, 1799999990, 1887436789514252, , , 16
+          """)
   void everyRestoreBeginsAboveTheSnapshotAndEarlierRestores(
       int level,
       long epoch,
@@ -214,12 +214,11 @@ final class NewEpochTest {
   @ParameterizedTest
   @CsvSource({"5, 0, 12", "7, 20, 21990232555532", "7, 1799999990, 1887436789514252"})
   void refusesShortRevisionsThatCannotFollowTheSnapshot(int level, long epoch, long revision) {
-    assertThatThrownBy(
-            () ->
-                NewEpoch.after(
-                    Snapshots.header(epoch, revision, level, List.of()),
-                    OptionalLong.empty(),
-                    Optional.of(RevisionScale.SHORT)))
+    assertThatThrownBy(() ->
+            NewEpoch.after(
+                Snapshots.header(epoch, revision, level, List.of()),
+                OptionalLong.empty(),
+                Optional.of(RevisionScale.SHORT)))
         .isInstanceOf(RestoreException.class)
         .hasMessageContaining("--revisions");
   }

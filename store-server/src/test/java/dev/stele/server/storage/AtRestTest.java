@@ -51,13 +51,12 @@ final class AtRestTest {
       assertThat(
               store
                   .atRest()
-                  .damage(
-                      bytes -> {
-                        read.addAndGet(bytes);
-                        writer.apply(put("config/c", "while it is looked at"), delete("config/d"));
-                        store.flush();
-                        return true;
-                      }))
+                  .damage(bytes -> {
+                    read.addAndGet(bytes);
+                    writer.apply(put("config/c", "while it is looked at"), delete("config/d"));
+                    store.flush();
+                    return true;
+                  }))
           .isEmpty();
       assertThat(read.get()).isGreaterThan(200 * 1_000);
     }

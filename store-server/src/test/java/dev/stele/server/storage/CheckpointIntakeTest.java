@@ -299,10 +299,8 @@ final class CheckpointIntakeTest {
     }
     List<Manifest.File> listed =
         hashes.entrySet().stream()
-            .map(
-                file ->
-                    new Manifest.File(
-                        file.getKey(), files.get(file.getKey()).length, file.getValue()))
+            .map(file ->
+                new Manifest.File(file.getKey(), files.get(file.getKey()).length, file.getValue()))
             .toList();
     Manifest manifest =
         new Manifest(

@@ -88,10 +88,9 @@ final class CheckpointsTest {
         images.add(image);
         await()
             .pollDelay(Duration.ZERO)
-            .until(
-                () ->
-                    failure.get() != null
-                        || store.applied().index() > image.manifest().applied().index());
+            .until(() ->
+                failure.get() != null
+                    || store.applied().index() > image.manifest().applied().index());
       }
     } finally {
       enough.set(true);

@@ -159,11 +159,10 @@ final class EtcdAgainstModelTest {
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       Optional<EtcdReader> found = snapshot.etcdBefore(position);
       assertThat(found.isPresent()).isEqualTo(revision > snapshot.reclaimed());
-      found.ifPresent(
-          reader ->
-              assertThat(read(reader, EtcdKeys.range(key, end)))
-                  .as("before %s", position)
-                  .isEqualTo(model.rangeBefore(position, key, end)));
+      found.ifPresent(reader ->
+          assertThat(read(reader, EtcdKeys.range(key, end)))
+              .as("before %s", position)
+              .isEqualTo(model.rangeBefore(position, key, end)));
     }
   }
 
@@ -181,15 +180,14 @@ final class EtcdAgainstModelTest {
       rest = rest.after(fact.key());
     }
     return facts.stream()
-        .map(
-            fact ->
-                new EtcdModel.Entry(
-                    EtcdKeys.decode(fact.key()),
-                    fact.body(),
-                    fact.createRevision(),
-                    fact.modRevision(),
-                    fact.version(),
-                    EtcdKeys.leaseId(fact)))
+        .map(fact ->
+            new EtcdModel.Entry(
+                EtcdKeys.decode(fact.key()),
+                fact.body(),
+                fact.createRevision(),
+                fact.modRevision(),
+                fact.version(),
+                EtcdKeys.leaseId(fact)))
         .toList();
   }
 

@@ -237,10 +237,9 @@ final class KeptRepliesTest {
             .isEqualTo(
                 sent.stream()
                     .map(Sent::result)
-                    .map(
-                        result ->
-                            new IdempotentWrite.Answered(
-                                ((IdempotentWrite.Answered) result).result(), true))
+                    .map(result ->
+                        new IdempotentWrite.Answered(
+                            ((IdempotentWrite.Answered) result).result(), true))
                     .toList());
       }
     }

@@ -140,12 +140,11 @@ final class PoolTalliesTest {
             .ofMinSize(1)
             .ofMaxSize(12);
     return Combinators.combine(Commands.beginningOfClaims(), any)
-        .as(
-            (first, rest) ->
-                Stream.concat(
-                        first.stream().map(commands -> new Entry(commands, false, false)),
-                        rest.stream())
-                    .toList());
+        .as((first, rest) ->
+            Stream.concat(
+                    first.stream().map(commands -> new Entry(commands, false, false)),
+                    rest.stream())
+                .toList());
   }
 
   @Test

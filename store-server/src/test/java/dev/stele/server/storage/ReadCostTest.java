@@ -110,10 +110,9 @@ final class ReadCostTest {
     store.flush();
 
     assertThat(
-            rowsRead(
-                view ->
-                    assertThat(FactPage.read(view, EtcdKeys.ALL, 1000, false).facts())
-                        .hasSize(KEYS / 100)))
+            rowsRead(view ->
+                assertThat(FactPage.read(view, EtcdKeys.ALL, 1000, false).facts())
+                    .hasSize(KEYS / 100)))
         .isLessThan(2 * KEYS / 100);
   }
 

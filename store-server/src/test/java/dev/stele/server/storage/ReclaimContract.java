@@ -285,14 +285,13 @@ abstract class ReclaimContract {
 
   private static List<String> words(KeyHistory page) {
     return page.changes().stream()
-        .map(
-            change ->
-                String.format(
-                    Locale.ROOT,
-                    "%d over %d: %s",
-                    change.at().revision(),
-                    change.previous().revision(),
-                    change.row() instanceof Fact fact ? fact.body().toUtf8() : "deleted"))
+        .map(change ->
+            String.format(
+                Locale.ROOT,
+                "%d over %d: %s",
+                change.at().revision(),
+                change.previous().revision(),
+                change.row() instanceof Fact fact ? fact.body().toUtf8() : "deleted"))
         .toList();
   }
 }

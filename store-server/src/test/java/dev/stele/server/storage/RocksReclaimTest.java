@@ -46,12 +46,11 @@ final class RocksReclaimTest extends ReclaimContract {
     try (StateStore raced = RocksStateStore.open(directory.resolve("raced"), small());
         MapStateStore quiet = new MapStateStore()) {
       CompletableFuture<Void> pruner =
-          CompletableFuture.runAsync(
-              () -> {
-                while (!done.get()) {
-                  boolean ignored = raced.reclaim(raced.meta().floor(), 3);
-                }
-              });
+          CompletableFuture.runAsync(() -> {
+            while (!done.get()) {
+              boolean ignored = raced.reclaim(raced.meta().floor(), 3);
+            }
+          });
       Writer writer = new Writer(raced);
       Writer twin = new Writer(quiet);
       for (int i = 0; i < RACES; i++) {

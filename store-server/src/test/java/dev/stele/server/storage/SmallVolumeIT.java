@@ -129,22 +129,21 @@ final class SmallVolumeIT {
     await()
         .atMost(Duration.ofMinutes(3))
         .pollInterval(Duration.ofMillis(10))
-        .until(
-            () -> {
-              boolean unused = isLow();
-              int end = keys;
-              Verdict verdict = admission.admit(range(next.get(), end).footprint(), () -> true);
-              if (verdict instanceof Verdict.Refused refused) {
-                int advised = Integer.parseInt(refused.refusal().details().get(Refusal.MAX_KEYS));
-                end = Math.min(keys, next.get() + advised);
-                verdict = admission.admit(range(next.get(), end).footprint(), () -> true);
-              }
-              if (!(verdict instanceof Verdict.Refused)) {
-                writer.apply(range(next.getAndSet(end), end));
-                writer.apply(new Compact(store.meta().revision()));
-              }
-              return next.get() == keys;
-            });
+        .until(() -> {
+          boolean unused = isLow();
+          int end = keys;
+          Verdict verdict = admission.admit(range(next.get(), end).footprint(), () -> true);
+          if (verdict instanceof Verdict.Refused refused) {
+            int advised = Integer.parseInt(refused.refusal().details().get(Refusal.MAX_KEYS));
+            end = Math.min(keys, next.get() + advised);
+            verdict = admission.admit(range(next.get(), end).footprint(), () -> true);
+          }
+          if (!(verdict instanceof Verdict.Refused)) {
+            writer.apply(range(next.getAndSet(end), end));
+            writer.apply(new Compact(store.meta().revision()));
+          }
+          return next.get() == keys;
+        });
   }
 
   private static EtcdTxn range(int from, int to) {
@@ -174,10 +173,9 @@ final class SmallVolumeIT {
           store
               .latest()
               .fact(Leases.key(EtcdKeys.leaseName(LEASE)))
-              .ifPresent(
-                  held ->
-                      writer.apply(
-                          new ReleaseLease(new LeaseRef(held.key().name(), held.modRevision()))));
+              .ifPresent(held ->
+                  writer.apply(
+                      new ReleaseLease(new LeaseRef(held.key().name(), held.modRevision()))));
       case 4 -> {
         store.flush();
         close();

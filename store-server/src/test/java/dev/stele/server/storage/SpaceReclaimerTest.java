@@ -128,14 +128,13 @@ final class SpaceReclaimerTest {
     CountDownLatch closing = new CountDownLatch(1);
     compact(REVISIONS);
     SpaceReclaimer reclaimer =
-        start(
-            () -> {
-              reached.countDown();
-              if (reached.getCount() == 0) {
-                awaitQuietly(closing);
-              }
-              return Long.MAX_VALUE;
-            });
+        start(() -> {
+          reached.countDown();
+          if (reached.getCount() == 0) {
+            awaitQuietly(closing);
+          }
+          return Long.MAX_VALUE;
+        });
     reached.await();
     Thread closer = new Thread(reclaimer::close);
     closer.start();
@@ -150,10 +149,9 @@ final class SpaceReclaimerTest {
     IllegalStateException broken = new IllegalStateException("broken hold");
     compact(REVISIONS);
     try (SpaceReclaimer reclaimer =
-        start(
-            () -> {
-              throw broken;
-            })) {
+        start(() -> {
+          throw broken;
+        })) {
       assertThat(reclaimer).isNotNull();
       await().until(() -> fault.get() == broken);
     }

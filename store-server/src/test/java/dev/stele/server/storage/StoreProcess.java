@@ -150,10 +150,9 @@ final class StoreProcess {
 
   private static Command[] ofEachSession(long sequence, Command write) {
     return LongStream.range(0, SESSIONS)
-        .mapToObj(
-            id ->
-                new IdempotentWrite(
-                    new SessionTag(new SessionId(id, id), sequence, 1, 0), (ClientWrite) write))
+        .mapToObj(id ->
+            new IdempotentWrite(
+                new SessionTag(new SessionId(id, id), sequence, 1, 0), (ClientWrite) write))
         .toArray(Command[]::new);
   }
 

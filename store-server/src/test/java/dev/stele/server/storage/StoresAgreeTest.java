@@ -114,9 +114,8 @@ final class StoresAgreeTest {
             .ofMaxSize(30);
     return Combinators.combine(
             Arbitraries.oneOf(Commands.beginning(), Commands.beginningOfClaims()), steps)
-        .as(
-            (first, rest) ->
-                Stream.concat(first.stream().<Step>map(Entry::new), rest.stream()).toList());
+        .as((first, rest) ->
+            Stream.concat(first.stream().<Step>map(Entry::new), rest.stream()).toList());
   }
 
   private static Arbitrary<Command> commands() {
@@ -139,22 +138,20 @@ final class StoresAgreeTest {
     Arbitrary<List<Operation>> branches =
         Arbitraries.oneOf(
                 Combinators.combine(keys, bodies)
-                    .as(
-                        (key, body) ->
-                            (Operation) new Operation.PutFact(key, body, Optional.empty())),
+                    .as((key, body) ->
+                        (Operation) new Operation.PutFact(key, body, Optional.empty())),
                 keys.map(key -> (Operation) new Operation.DeleteFacts(KeyRange.single(key))),
                 ranges.map(range -> (Operation) new Operation.ListFacts(range, 2, false)))
             .list()
             .ofMaxSize(4);
     Arbitrary<Command> txns =
         Combinators.combine(keys, branches, branches)
-            .as(
-                (key, then, orElse) ->
-                    new Txn(
-                        List.of(new Compare(key, Compare.Relation.EQUAL, new Compare.Exists(true))),
-                        then,
-                        orElse,
-                        List.of()));
+            .as((key, then, orElse) ->
+                new Txn(
+                    List.of(new Compare(key, Compare.Relation.EQUAL, new Compare.Exists(true))),
+                    then,
+                    orElse,
+                    List.of()));
     Arbitrary<Command> compactions = Arbitraries.longs().between(0, 20).map(Compact::new);
     Arbitrary<Command> writes =
         Arbitraries.frequencyOf(
@@ -173,9 +170,8 @@ final class StoresAgreeTest {
             Arbitraries.longs().between(1, 3),
             Arbitraries.longs().between(1, 5),
             Arbitraries.longs().between(1, 3))
-        .as(
-            (id, sequence, mark) ->
-                new SessionTag(new SessionId(id, -id), sequence, Math.min(sequence, mark), 0));
+        .as((id, sequence, mark) ->
+            new SessionTag(new SessionId(id, -id), sequence, Math.min(sequence, mark), 0));
   }
 
   /** An event for both stores. */

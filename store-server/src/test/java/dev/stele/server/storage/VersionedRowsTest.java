@@ -57,19 +57,17 @@ final class VersionedRowsTest {
     VersionedRows<Integer, Long> layer = new VersionedRows<>(0);
     AtomicLong shown = new AtomicLong(-1);
     CompletableFuture<Void> reader =
-        CompletableFuture.runAsync(
-            () -> {
-              while (shown.get() < STAMPS - 1) {
-                readInOrder(layer, shown.get());
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (shown.get() < STAMPS - 1) {
+            readInOrder(layer, shown.get());
+          }
+        });
     CompletableFuture<Void> other =
-        CompletableFuture.runAsync(
-            () -> {
-              while (shown.get() < STAMPS - 1) {
-                readInOrder(layer, shown.get());
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (shown.get() < STAMPS - 1) {
+            readInOrder(layer, shown.get());
+          }
+        });
     for (long stamp = 0; stamp < STAMPS; stamp++) {
       // A new key in every hundredth entry, and one key that every entry writes.
       layer.put((int) (stamp / 100), stamp, stamp, false);
@@ -107,12 +105,11 @@ final class VersionedRowsTest {
     Arbitrary<Map<Integer, String>> entry =
         puts.list()
             .ofMaxSize(3)
-            .map(
-                list -> {
-                  Map<Integer, String> map = new TreeMap<>();
-                  list.forEach(put -> map.put(put.getKey(), put.getValue()));
-                  return map;
-                });
+            .map(list -> {
+              Map<Integer, String> map = new TreeMap<>();
+              list.forEach(put -> map.put(put.getKey(), put.getValue()));
+              return map;
+            });
     return entry.list().ofMinSize(1).ofMaxSize(20);
   }
 
@@ -165,13 +162,12 @@ final class VersionedRowsTest {
     Map<Integer, String> found = new TreeMap<>();
     layer
         .ordered()
-        .forEach(
-            (key, cell) -> {
-              String value = cell.at(stamp);
-              if (value != null) {
-                found.put(key, value);
-              }
-            });
+        .forEach((key, cell) -> {
+          String value = cell.at(stamp);
+          if (value != null) {
+            found.put(key, value);
+          }
+        });
     return found;
   }
 

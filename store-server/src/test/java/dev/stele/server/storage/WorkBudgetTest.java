@@ -149,17 +149,16 @@ final class WorkBudgetTest {
   private void checkHeap(List<Command> entry) {
     AtomicLong meter = new AtomicLong();
     long retained =
-        heapRetainedBy(
-            () -> {
-              EntryRun run = run(store.latest(), entry, new ArrayList<>());
-              meter.set(run.meter().retainedBytes());
-              EntryEffects effects = run.effects();
-              MemTable memTable = MemTable.NONE.next();
-              assertThat(memTable.overlay(effects, 1, true)).isNotNegative();
-              // Any scan adds the indexes that sort the rows.
-              return List.of(
-                  effects, memTable, memTable.rows().ordered(), memTable.bindings().ordered());
-            });
+        heapRetainedBy(() -> {
+          EntryRun run = run(store.latest(), entry, new ArrayList<>());
+          meter.set(run.meter().retainedBytes());
+          EntryEffects effects = run.effects();
+          MemTable memTable = MemTable.NONE.next();
+          assertThat(memTable.overlay(effects, 1, true)).isNotNegative();
+          // Any scan adds the indexes that sort the rows.
+          return List.of(
+              effects, memTable, memTable.rows().ordered(), memTable.bindings().ordered());
+        });
     long charged = meter.get();
     assertThat(retained).as("heap retained").isLessThanOrEqualTo(charged + NOISE_BYTES);
     assertThat(charged)

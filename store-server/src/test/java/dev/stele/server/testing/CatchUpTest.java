@@ -126,10 +126,9 @@ final class CatchUpTest {
       awaitAsFarAs(leader, away);
       await()
           .atMost(SOON)
-          .until(
-              () ->
-                  client.getLocal("config/while1").getHeader().getLeaderContactAgeMillis()
-                      < SOON.toMillis());
+          .until(() ->
+              client.getLocal("config/while1").getHeader().getLeaderContactAgeMillis()
+                  < SOON.toMillis());
     }
   }
 
@@ -308,11 +307,10 @@ final class CatchUpTest {
       await()
           .atMost(SOON)
           .pollInterval(Duration.ofMillis(20))
-          .until(
-              () -> {
-                copied[0] = percent(client, node);
-                return copied[0] >= percent;
-              });
+          .until(() -> {
+            copied[0] = percent(client, node);
+            return copied[0] >= percent;
+          });
     }
     return copied[0];
   }
@@ -340,21 +338,18 @@ final class CatchUpTest {
   private void awaitAsFarAs(int leader, int node) {
     await()
         .atMost(SOON)
-        .untilAsserted(
-            () ->
-                assertThat(cluster.node(node).revision())
-                    .isEqualTo(cluster.node(leader).revision()));
+        .untilAsserted(() ->
+            assertThat(cluster.node(node).revision()).isEqualTo(cluster.node(leader).revision()));
   }
 
   private void assertEqualStates(int node) {
     try (RawClient client = new RawClient(cluster.endpoints().get(node))) {
       await()
           .atMost(SOON)
-          .untilAsserted(
-              () -> {
-                HashResponse hashes = client.hash();
-                assertThat(hashes.getEqual()).as("%s", hashes).isTrue();
-              });
+          .untilAsserted(() -> {
+            HashResponse hashes = client.hash();
+            assertThat(hashes.getEqual()).as("%s", hashes).isTrue();
+          });
     }
   }
 

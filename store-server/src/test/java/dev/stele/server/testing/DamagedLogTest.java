@@ -39,11 +39,10 @@ final class DamagedLogTest {
         assertThat(cluster.awaitReady(MAX_WAIT)).isTrue();
         assertThat(awaitAlarms(client, leader))
             .singleElement()
-            .satisfies(
-                alarm -> {
-                  assertThat(alarm.getName()).isEqualTo("LOG_DAMAGED");
-                  assertThat(alarm.getDetail()).contains(file.toString());
-                });
+            .satisfies(alarm -> {
+              assertThat(alarm.getName()).isEqualTo("LOG_DAMAGED");
+              assertThat(alarm.getDetail()).contains(file.toString());
+            });
       }
       try (RawClient client = new RawClient(cluster.endpoints().get(away))) {
         assertThat(client.get("config/marked").getFact().getBody()).isEqualTo(RawClient.body(MARK));

@@ -258,14 +258,13 @@ final class DifferingNodesTest {
     await()
         .atMost(MAX_WAIT)
         .ignoreExceptionsMatching(e -> Throwables.getRootCause(e) instanceof NoSuchFileException)
-        .until(
-            () -> {
-              // A compaction may replace the file before the scrub reads it.
-              if (flipped.stream().noneMatch(Files::exists)) {
-                flipOneByte(store).ifPresent(flipped::add);
-              }
-              return hasAlarm(damaged, "CORRUPT");
-            });
+        .until(() -> {
+          // A compaction may replace the file before the scrub reads it.
+          if (flipped.stream().noneMatch(Files::exists)) {
+            flipOneByte(store).ifPresent(flipped::add);
+          }
+          return hasAlarm(damaged, "CORRUPT");
+        });
 
     assertThat(ready(damaged)).contains("CORRUPT, file ", ".sst of ", " is damaged");
     assertRefused(() -> clients.get(damaged).get("config/a"));

@@ -96,11 +96,10 @@ final class FailedAddTest {
 
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () -> {
-              client.put("config/busy", "x");
-              return adding.isDone();
-            });
+        .until(() -> {
+          client.put("config/busy", "x");
+          return adding.isDone();
+        });
 
     assertThat(adding.join())
         .isInstanceOfSatisfying(

@@ -189,20 +189,19 @@ final class HundredStartsIT {
     // Channels are closed in the background, and idle threads take a moment to end.
     await()
         .atMost(SOON)
-        .untilAsserted(
-            () -> {
-              assertThat(Footprint.javaThreads())
-                  .as("threads that were not there before")
-                  .isSubsetOf(before.threads());
-              assertThat(Footprint.rocksDbThreads())
-                  .as("threads of RocksDB")
-                  .isLessThanOrEqualTo(before.rocksThreads());
-              Map<String, Long> more = new TreeMap<>(Footprint.openFiles());
-              more.keySet().removeIf(it -> LOADING.stream().anyMatch(it::endsWith));
-              more.entrySet()
-                  .removeIf(it -> it.getValue() <= before.files().getOrDefault(it.getKey(), 0L));
-              assertThat(more).as("open files and sockets, more than before").isEmpty();
-            });
+        .untilAsserted(() -> {
+          assertThat(Footprint.javaThreads())
+              .as("threads that were not there before")
+              .isSubsetOf(before.threads());
+          assertThat(Footprint.rocksDbThreads())
+              .as("threads of RocksDB")
+              .isLessThanOrEqualTo(before.rocksThreads());
+          Map<String, Long> more = new TreeMap<>(Footprint.openFiles());
+          more.keySet().removeIf(it -> LOADING.stream().anyMatch(it::endsWith));
+          more.entrySet()
+              .removeIf(it -> it.getValue() <= before.files().getOrDefault(it.getKey(), 0L));
+          assertThat(more).as("open files and sockets, more than before").isEmpty();
+        });
     // Pending timers and cleaners keep a stopped node's buffers for a moment.
     await()
         .pollInSameThread()

@@ -300,13 +300,12 @@ final class LeaderLostInChangeTest {
       throws InterruptedException {
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () -> {
-              int leader = nodes.awaitLeader(MAX_WAIT);
-              long deadline = Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(5);
-              return nodes.node(leader).membership().change(change, deadline).join()
-                  instanceof Membership.Done;
-            });
+        .until(() -> {
+          int leader = nodes.awaitLeader(MAX_WAIT);
+          long deadline = Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(5);
+          return nodes.node(leader).membership().change(change, deadline).join()
+              instanceof Membership.Done;
+        });
   }
 
   private static String write() {
@@ -314,14 +313,13 @@ final class LeaderLostInChangeTest {
     await()
         .atMost(MAX_WAIT)
         .ignoreExceptions()
-        .until(
-            () -> {
-              int leader = cluster.awaitLeader(Duration.ofSeconds(1));
-              try (RawClient client = new RawClient(cluster.endpoints().get(leader))) {
-                client.put(key, "x", Duration.ofSeconds(5));
-              }
-              return true;
-            });
+        .until(() -> {
+          int leader = cluster.awaitLeader(Duration.ofSeconds(1));
+          try (RawClient client = new RawClient(cluster.endpoints().get(leader))) {
+            client.put(key, "x", Duration.ofSeconds(5));
+          }
+          return true;
+        });
     return key;
   }
 
@@ -341,11 +339,10 @@ final class LeaderLostInChangeTest {
       }
       await()
           .atMost(MAX_WAIT)
-          .untilAsserted(
-              () -> {
-                HashResponse compared = client.hash();
-                assertThat(compared.getEqual()).as("%s", compared).isTrue();
-              });
+          .untilAsserted(() -> {
+            HashResponse compared = client.hash();
+            assertThat(compared.getEqual()).as("%s", compared).isTrue();
+          });
     }
   }
 }

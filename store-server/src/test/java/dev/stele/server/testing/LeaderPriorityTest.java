@@ -42,12 +42,11 @@ final class LeaderPriorityTest {
         await()
             .atMost(MAX_WAIT)
             .pollInterval(Duration.ofMillis(1))
-            .until(
-                () -> {
-                  assertThat(client.put("config/a", UUID.randomUUID().toString()).getRevision())
-                      .isPositive();
-                  return cluster.leader().equals(OptionalInt.of(preferred));
-                });
+            .until(() -> {
+              assertThat(client.put("config/a", UUID.randomUUID().toString()).getRevision())
+                  .isPositive();
+              return cluster.leader().equals(OptionalInt.of(preferred));
+            });
       }
     }
   }

@@ -49,11 +49,10 @@ final class LeaseFaultsTest {
     long fromNanos = System.nanoTime();
     await()
         .atMost(SOON)
-        .until(
-            () ->
-                !holder.lost().isEmpty()
-                    || holder.lastSentNanos() - fromNanos
-                        > TimeUnit.MILLISECONDS.toNanos(2 * TTL_MILLIS));
+        .until(() ->
+            !holder.lost().isEmpty()
+                || holder.lastSentNanos() - fromNanos
+                    > TimeUnit.MILLISECONDS.toNanos(2 * TTL_MILLIS));
     assertThat(holder.lost()).isEmpty();
   }
 
@@ -62,12 +61,11 @@ final class LeaseFaultsTest {
     await()
         .atMost(SOON)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-        .until(
-            () -> {
-              // A call that is forwarded to an isolated node hangs there.
-              shown[0] = leases.get(node).get(name, 5).getLease();
-              return true;
-            });
+        .until(() -> {
+          // A call that is forwarded to an isolated node hangs there.
+          shown[0] = leases.get(node).get(name, 5).getLease();
+          return true;
+        });
     return shown[0];
   }
 
@@ -198,12 +196,11 @@ final class LeaseFaultsTest {
     await()
         .atMost(Duration.ofSeconds(60))
         .ignoreExceptionsInstanceOf(ExecutionException.class)
-        .until(
-            () -> {
-              AcquireLeaseRequest.Builder request = RawLeases.request(name, holder, TTL_MILLIS);
-              got[0] = leases.get(node).await(request, 2).get(10, TimeUnit.SECONDS);
-              return true;
-            });
+        .until(() -> {
+          AcquireLeaseRequest.Builder request = RawLeases.request(name, holder, TTL_MILLIS);
+          got[0] = leases.get(node).await(request, 2).get(10, TimeUnit.SECONDS);
+          return true;
+        });
     return got[0];
   }
 

@@ -208,13 +208,11 @@ final class LeasesAtEveryNodeTest {
     leases.get(0).acquire("patience", "a", LONG_TTL_MILLIS);
     long beganNanos = System.nanoTime();
     assertThat(
-            refusal(
-                () ->
-                    leases
-                        .get(1)
-                        .acquire(
-                            RawLeases.request("patience", "b", LONG_TTL_MILLIS)
-                                .setWaitMillis(700))))
+            refusal(() ->
+                leases
+                    .get(1)
+                    .acquire(
+                        RawLeases.request("patience", "b", LONG_TTL_MILLIS).setWaitMillis(700))))
         .isEqualTo("LEASE_HELD");
     assertThat(Duration.ofNanos(System.nanoTime() - beganNanos))
         .isBetween(Duration.ofMillis(700), Duration.ofMillis(4_900));

@@ -40,21 +40,20 @@ final class LocalClusterInPoolTest {
   void startingAndStoppingRunsNoOtherTaskOfThePool() throws Exception {
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     ForkJoinPool.commonPool()
-        .execute(
-            () -> {
-              lock.lock();
-              try {
-                queueTasks();
-                try (LocalCluster cluster = LocalCluster.start(1)) {
-                  cluster.stop(0);
-                }
-                done.complete(true);
-              } catch (InterruptedException | RuntimeException e) {
-                done.completeExceptionally(e);
-              } finally {
-                lock.unlock();
-              }
-            });
+        .execute(() -> {
+          lock.lock();
+          try {
+            queueTasks();
+            try (LocalCluster cluster = LocalCluster.start(1)) {
+              cluster.stop(0);
+            }
+            done.complete(true);
+          } catch (InterruptedException | RuntimeException e) {
+            done.completeExceptionally(e);
+          } finally {
+            lock.unlock();
+          }
+        });
     done.get(2, MINUTES);
     assertThat(reentry).as("the stack of a task that ran inside the lock").hasValue(null);
   }

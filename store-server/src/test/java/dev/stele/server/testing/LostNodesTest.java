@@ -84,9 +84,8 @@ final class LostNodesTest {
     assertThat(cluster.awaitReady(SOON)).isTrue();
     assertThat(acknowledged).hasSizeGreaterThanOrEqualTo(400);
     try (RawClient reader = new RawClient(cluster.endpoints().get(0))) {
-      acknowledged.forEach(
-          (key, revision) ->
-              assertThat(reader.get(key).getFact().getModRevision()).as(key).isEqualTo(revision));
+      acknowledged.forEach((key, revision) ->
+          assertThat(reader.get(key).getFact().getModRevision()).as(key).isEqualTo(revision));
     }
   }
 
@@ -147,14 +146,10 @@ final class LostNodesTest {
     assertThat(local.getFact().getModRevision()).isEqualTo(revision);
     await()
         .atMost(SOON)
-        .untilAsserted(
-            () ->
-                assertThat(
-                        clients[survivor]
-                            .getLocal("config/a")
-                            .getHeader()
-                            .getLeaderContactAgeMillis())
-                    .isGreaterThan(500));
+        .untilAsserted(() ->
+            assertThat(
+                    clients[survivor].getLocal("config/a").getHeader().getLeaderContactAgeMillis())
+                .isGreaterThan(500));
   }
 
   /**
@@ -212,11 +207,10 @@ final class LostNodesTest {
     await()
         .atMost(SOON)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-        .until(
-            () -> {
-              revision[0] = clients[node].put(key, text, Duration.ofSeconds(2)).getRevision();
-              return true;
-            });
+        .until(() -> {
+          revision[0] = clients[node].put(key, text, Duration.ofSeconds(2)).getRevision();
+          return true;
+        });
     return revision[0];
   }
 }

@@ -79,11 +79,10 @@ final class NewcomerProofTest {
       // Repeatedly, because the first questions may be late on a slow machine.
       await()
           .atMost(Duration.ofMinutes(1))
-          .until(
-              () -> {
-                assertThat(refused(new NodeAddress("n7", api, api)).field()).isEqualTo("api");
-                return heard.size() > 2;
-              });
+          .until(() -> {
+            assertThat(refused(new NodeAddress("n7", api, api)).field()).isEqualTo("api");
+            return heard.size() > 2;
+          });
       assertThat(heard).noneMatch(headers -> headers.contains(PeerIdentity.SECRET_HEADER));
     } finally {
       stranger.shutdownNow();

@@ -99,17 +99,16 @@ final class ObservabilityTest {
       // The values by kind and by peer are updated a few times a second.
       await()
           .atMost(Duration.ofSeconds(30))
-          .untilAsserted(
-              () -> {
-                readAll(cluster);
-                assertThat(EXPOSED.keySet())
-                    .contains(
-                        "stele_facts",
-                        "stele_tenant_limit",
-                        "stele_raft_lag",
-                        "stele_applied_lag",
-                        "jvm_gc_pause_seconds_max");
-              });
+          .untilAsserted(() -> {
+            readAll(cluster);
+            assertThat(EXPOSED.keySet())
+                .contains(
+                    "stele_facts",
+                    "stele_tenant_limit",
+                    "stele_raft_lag",
+                    "stele_applied_lag",
+                    "jvm_gc_pause_seconds_max");
+          });
       channel.shutdownNow();
     }
     EXPOSED.put("up", Set.of());
@@ -147,9 +146,8 @@ final class ObservabilityTest {
           .matcher(page)
           .results()
           .filter(line -> !line.group(2).endsWith("_max"))
-          .forEach(
-              line ->
-                  (line.group(1).equals("HELP") ? HELP : TYPES).put(line.group(2), line.group(3)));
+          .forEach(line ->
+              (line.group(1).equals("HELP") ? HELP : TYPES).put(line.group(2), line.group(3)));
     }
   }
 
@@ -248,15 +246,14 @@ final class ObservabilityTest {
   void theMetricsReferenceIsCurrent() throws IOException {
     StringBuilder page = new StringBuilder("\n## Metrics\n\n");
     page.append("| name | type | labels | description |\n|---|---|---|---|\n");
-    TYPES.forEach(
-        (name, type) -> {
-          Set<String> labels = new TreeSet<>(EXPOSED.getOrDefault(name + "_count", Set.of()));
-          labels.addAll(EXPOSED.getOrDefault(name, Set.of()));
-          labels.remove("node");
-          page.append(
-              "| `%s` | %s | %s | %s |\n"
-                  .formatted(name, type, String.join(", ", labels), HELP.getOrDefault(name, "")));
-        });
+    TYPES.forEach((name, type) -> {
+      Set<String> labels = new TreeSet<>(EXPOSED.getOrDefault(name + "_count", Set.of()));
+      labels.addAll(EXPOSED.getOrDefault(name, Set.of()));
+      labels.remove("node");
+      page.append(
+          "| `%s` | %s | %s | %s |\n"
+              .formatted(name, type, String.join(", ", labels), HELP.getOrDefault(name, "")));
+    });
     assertThat(TYPES).containsKeys("stele_leader", "stele_commit_seconds");
     GeneratedFile.assertPageCurrent("docs/reference/metrics.md", page.toString());
   }
@@ -276,14 +273,13 @@ final class ObservabilityTest {
       for (Path release : releases.toList()) {
         assertThat(Files.readAllLines(release.resolve("metrics.txt")))
             .isNotEmpty()
-            .allSatisfy(
-                line -> {
-                  List<String> words = List.of(line.split(" ", -1));
-                  assertThat(EXPOSED).as(line).containsKey(words.get(0));
-                  assertThat(EXPOSED.get(words.get(0)))
-                      .as(line)
-                      .containsAll(words.subList(1, words.size()));
-                });
+            .allSatisfy(line -> {
+              List<String> words = List.of(line.split(" ", -1));
+              assertThat(EXPOSED).as(line).containsKey(words.get(0));
+              assertThat(EXPOSED.get(words.get(0)))
+                  .as(line)
+                  .containsAll(words.subList(1, words.size()));
+            });
       }
     }
   }
@@ -300,19 +296,18 @@ final class ObservabilityTest {
     PromQl read = PromQl.parse(expression);
     Set<String> labelsOfAll = new HashSet<>(TARGET_LABELS);
     read.matchers()
-        .forEach(
-            (metric, matchers) -> {
-              assertThat(EXPOSED).as(expression).containsKey(metric);
-              Set<String> labels = new HashSet<>(EXPOSED.get(metric));
-              labels.addAll(TARGET_LABELS);
-              assertThat(matchers.keySet()).as(expression).isSubsetOf(labels);
-              labelsOfAll.addAll(labels);
-              if (matchers.containsKey("reason")) {
-                assertThat(Arrays.asList(matchers.get("reason").split("\\|")))
-                    .as(expression)
-                    .isSubsetOf(reasons(metric));
-              }
-            });
+        .forEach((metric, matchers) -> {
+          assertThat(EXPOSED).as(expression).containsKey(metric);
+          Set<String> labels = new HashSet<>(EXPOSED.get(metric));
+          labels.addAll(TARGET_LABELS);
+          assertThat(matchers.keySet()).as(expression).isSubsetOf(labels);
+          labelsOfAll.addAll(labels);
+          if (matchers.containsKey("reason")) {
+            assertThat(Arrays.asList(matchers.get("reason").split("\\|")))
+                .as(expression)
+                .isSubsetOf(reasons(metric));
+          }
+        });
     assertThat(read.grouped()).as(expression).isSubsetOf(labelsOfAll);
   }
 

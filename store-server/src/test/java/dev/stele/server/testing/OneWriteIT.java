@@ -115,12 +115,10 @@ final class OneWriteIT {
       await()
           .atMost(SOON)
           .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-          .untilAsserted(
-              () ->
-                  assertThat(client.history(KEY).getChangesList())
-                      .singleElement()
-                      .satisfies(
-                          it -> assertThat(it.getRevision()).isEqualTo(first.getRevision())));
+          .untilAsserted(() ->
+              assertThat(client.history(KEY).getChangesList())
+                  .singleElement()
+                  .satisfies(it -> assertThat(it.getRevision()).isEqualTo(first.getRevision())));
     }
   }
 
@@ -147,31 +145,29 @@ final class OneWriteIT {
     await()
         .atMost(SOON)
         .pollInterval(Duration.ofMillis(100))
-        .until(
-            () -> {
-              cluster.advance(Duration.ofMinutes(1));
-              try (RawClient client = client(cluster.leader())) {
-                PutResponse again = client.put(write, DEADLINE);
-                assertThat(again.getDuplicate()).isTrue();
-                assertThat(again.getRevision()).isEqualTo(first.getRevision());
-                return false;
-              } catch (StatusRuntimeException refused) {
-                return RawClient.reason(refused).equals("SESSION_EXPIRED");
-              }
-            });
+        .until(() -> {
+          cluster.advance(Duration.ofMinutes(1));
+          try (RawClient client = client(cluster.leader())) {
+            PutResponse again = client.put(write, DEADLINE);
+            assertThat(again.getDuplicate()).isTrue();
+            assertThat(again.getRevision()).isEqualTo(first.getRevision());
+            return false;
+          } catch (StatusRuntimeException refused) {
+            return RawClient.reason(refused).equals("SESSION_EXPIRED");
+          }
+        });
   }
 
   private void awaitExpiredAt(int node) {
     try (RawClient client = client(node)) {
       await()
           .atMost(SOON)
-          .untilAsserted(
-              () ->
-                  assertThatThrownBy(() -> client.put(write, DEADLINE))
-                      .isInstanceOfSatisfying(
-                          StatusRuntimeException.class,
-                          refused ->
-                              assertThat(RawClient.reason(refused)).isEqualTo("SESSION_EXPIRED")));
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> client.put(write, DEADLINE))
+                  .isInstanceOfSatisfying(
+                      StatusRuntimeException.class,
+                      refused ->
+                          assertThat(RawClient.reason(refused)).isEqualTo("SESSION_EXPIRED")));
     }
   }
 

@@ -183,11 +183,10 @@ final class PauseTest {
         .pollDelay(Duration.ZERO)
         .atMost(SOON)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-        .until(
-            () -> {
-              revision[0] = clients.get(node).put(key, text, Duration.ofSeconds(2)).getRevision();
-              return true;
-            });
+        .until(() -> {
+          revision[0] = clients.get(node).put(key, text, Duration.ofSeconds(2)).getRevision();
+          return true;
+        });
     return revision[0];
   }
 }

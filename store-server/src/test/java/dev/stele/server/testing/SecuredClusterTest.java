@@ -266,17 +266,16 @@ final class SecuredClusterTest {
     RemoveNodeRequest request = RemoveNodeRequest.newBuilder().setId("n" + node).build();
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () ->
-                call(
-                    cluster,
-                    at,
-                    caller,
-                    channel ->
-                        ClusterGrpc.newBlockingStub(channel)
-                            .withDeadlineAfter(20, TimeUnit.SECONDS)
-                            .removeNode(request)
-                            .getDone()));
+        .until(() ->
+            call(
+                cluster,
+                at,
+                caller,
+                channel ->
+                    ClusterGrpc.newBlockingStub(channel)
+                        .withDeadlineAfter(20, TimeUnit.SECONDS)
+                        .removeNode(request)
+                        .getDone()));
   }
 
   /** Puts at all nodes with new connections, and fails if one fails, until all are {@code done}. */
@@ -286,13 +285,12 @@ final class SecuredClusterTest {
         // Nodes reload their files every ten seconds, and each round costs several handshakes.
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(500))
-        .until(
-            () -> {
-              for (int node = 0; node < 3; node++) {
-                put(cluster, node, caller);
-              }
-              return IntStream.range(0, 3).allMatch(done);
-            });
+        .until(() -> {
+          for (int node = 0; node < 3; node++) {
+            put(cluster, node, caller);
+          }
+          return IntStream.range(0, 3).allMatch(done);
+        });
   }
 
   private static boolean isServed(LocalCluster cluster, int node, TlsFiles files) {

@@ -87,10 +87,9 @@ final class SimulatedNetworkTest {
   void failingStepDoesNotBlockOthers() {
     Executor lane = lane("a", "b");
     network.pause("a");
-    lane.execute(
-        () -> {
-          throw new IllegalStateException("first");
-        });
+    lane.execute(() -> {
+      throw new IllegalStateException("first");
+    });
     lane.execute(() -> done.add(2));
     assertThatThrownBy(() -> network.resume("a")).hasMessage("first");
     assertThat(done).containsExactly(2);
@@ -105,14 +104,13 @@ final class SimulatedNetworkTest {
     CountDownLatch begun = new CountDownLatch(1);
     int steps = 50_000;
     Thread caller =
-        new Thread(
-            () -> {
-              begun.countDown();
-              for (int i = 0; i < steps; i++) {
-                int expected = i;
-                lane.execute(() -> passed.compareAndSet(expected, expected + 1));
-              }
-            });
+        new Thread(() -> {
+          begun.countDown();
+          for (int i = 0; i < steps; i++) {
+            int expected = i;
+            lane.execute(() -> passed.compareAndSet(expected, expected + 1));
+          }
+        });
     caller.start();
     begun.await();
     while (caller.isAlive()) {

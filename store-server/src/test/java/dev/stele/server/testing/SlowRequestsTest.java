@@ -186,11 +186,10 @@ final class SlowRequestsTest {
       // On a fast machine, a read can stay below the threshold.
       await()
           .atMost(MAX_WAIT)
-          .untilAsserted(
-              () -> {
-                assertThat(kv.rangeStream(range)).toIterable().isNotEmpty();
-                assertThat(listed("streamed")).isNotEmpty();
-              });
+          .untilAsserted(() -> {
+            assertThat(kv.rangeStream(range)).toIterable().isNotEmpty();
+            assertThat(listed("streamed")).isNotEmpty();
+          });
     } finally {
       etcd.shutdownNow();
     }

@@ -127,11 +127,10 @@ final class StalledNodeTest {
 
         await("sync times from Ratis")
             .atMost(MAX_WAIT)
-            .until(
-                () -> {
-                  atOther.put("config/a", "y");
-                  return cluster.node(old).leadership().health().syncs().isPresent();
-                });
+            .until(() -> {
+              atOther.put("config/a", "y");
+              return cluster.node(old).leadership().health().syncs().isPresent();
+            });
       } finally {
         released.complete(null);
       }

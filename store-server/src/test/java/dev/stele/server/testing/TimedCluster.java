@@ -34,14 +34,13 @@ final class TimedCluster implements AutoCloseable {
     List<Integer> ports = FreePorts.find(2 * NODES);
     String addresses =
         IntStream.range(0, NODES)
-            .mapToObj(
-                i ->
-                    String.format(
-                        Locale.ROOT,
-                        "n%d=127.0.0.1:%d/127.0.0.1:%d",
-                        i,
-                        port(ports, i, 0),
-                        port(ports, i, 1)))
+            .mapToObj(i ->
+                String.format(
+                    Locale.ROOT,
+                    "n%d=127.0.0.1:%d/127.0.0.1:%d",
+                    i,
+                    port(ports, i, 0),
+                    port(ports, i, 1)))
             .collect(Collectors.joining(","));
     String secret = UUID.randomUUID().toString();
     for (int i = 0; i < NODES; i++) {

@@ -8,10 +8,10 @@ import dev.stele.server.TestTls;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.memory.MemoryBudget;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,12 +53,11 @@ final class TlsAcceptorTest {
       await()
           .pollInSameThread()
           .atMost(Duration.ofSeconds(30))
-          .until(
-              () -> {
-                EmbeddedChannel next = new EmbeddedChannel();
-                listener.writeInbound(next);
-                return next.isOpen();
-              });
+          .until(() -> {
+            EmbeddedChannel next = new EmbeddedChannel();
+            listener.writeInbound(next);
+            return next.isOpen();
+          });
       silent.runPendingTasks();
       assertThat(silent.isOpen()).isFalse();
       assertThat(begun.isOpen()).isTrue();
@@ -152,11 +151,10 @@ final class TlsAcceptorTest {
       for (int i = 0; i < TlsAcceptor.THREADS; i++) {
         limiter
             .cryptography()
-            .execute(
-                () -> {
-                  busy.countDown();
-                  finished.join();
-                });
+            .execute(() -> {
+              busy.countDown();
+              finished.join();
+            });
       }
       busy.await();
       new EmbeddedChannel(limiter.acceptor("grpc", tls.context(), false)).writeInbound(client);

@@ -16,15 +16,14 @@ final class EventBatchTest {
   private final List<String> sent = new ArrayList<>();
   private int room = Integer.MAX_VALUE;
   private final EventBatch batch =
-      new EventBatch(
-          (events, fragment, through) -> {
-            if (room == 0) {
-              return false;
-            }
-            room--;
-            sent.add(events.size() + (fragment ? "+" : "") + " through " + through);
-            return true;
-          });
+      new EventBatch((events, fragment, through) -> {
+        if (room == 0) {
+          return false;
+        }
+        room--;
+        sent.add(events.size() + (fragment ? "+" : "") + " through " + through);
+        return true;
+      });
 
   private boolean add(long revision, int index, int bytes) {
     return batch.add(new Position(revision, index), Bytes.wrap(new byte[bytes]));

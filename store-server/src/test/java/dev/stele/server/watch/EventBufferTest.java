@@ -19,17 +19,16 @@ import org.junit.jupiter.api.Test;
 final class EventBufferTest {
   private static List<Change> revision(long revision, int changes, int bodyBytes) {
     return IntStream.range(0, changes)
-        .<Change>mapToObj(
-            i ->
-                new Change.Put(
-                    new Fact(
-                        Key.of("desired/k" + i),
-                        Bytes.wrap(new byte[bodyBytes]),
-                        revision,
-                        new Position(revision, i),
-                        1,
-                        Optional.empty()),
-                    Position.NONE))
+        .<Change>mapToObj(i ->
+            new Change.Put(
+                new Fact(
+                    Key.of("desired/k" + i),
+                    Bytes.wrap(new byte[bodyBytes]),
+                    revision,
+                    new Position(revision, i),
+                    1,
+                    Optional.empty()),
+                Position.NONE))
         .toList();
   }
 
@@ -145,22 +144,21 @@ final class EventBufferTest {
     EventBuffer buffer = new EventBuffer(16, 1 << 20);
     int last = 200_000;
     CompletableFuture<Integer> reader =
-        CompletableFuture.supplyAsync(
-            () -> {
-              int found = 0;
-              for (long revision = 1; revision < last; ) {
-                RingRevision seen = buffer.get(revision);
-                if (seen != null) {
-                  assertThat(seen.revision()).isEqualTo(revision);
-                  assertThat(seen.events()).hasSize(1 + (int) (revision % 3));
-                  found++;
-                  revision++;
-                } else {
-                  revision = buffer.get(last) != null ? last : revision + 1;
-                }
-              }
-              return found;
-            });
+        CompletableFuture.supplyAsync(() -> {
+          int found = 0;
+          for (long revision = 1; revision < last; ) {
+            RingRevision seen = buffer.get(revision);
+            if (seen != null) {
+              assertThat(seen.revision()).isEqualTo(revision);
+              assertThat(seen.events()).hasSize(1 + (int) (revision % 3));
+              found++;
+              revision++;
+            } else {
+              revision = buffer.get(last) != null ? last : revision + 1;
+            }
+          }
+          return found;
+        });
     for (long revision = 1; revision <= last; revision++) {
       buffer.add(revision, revision(revision, 1 + (int) (revision % 3), 1));
     }

@@ -302,11 +302,10 @@ final class SimClient {
     link.watches.values().stream()
         .filter(attempt -> random.nextBoolean())
         .findFirst()
-        .ifPresent(
-            attempt -> {
-              attempt.evaluate.cancelled();
-              link.stream.cancel(attempt.spec.id());
-            });
+        .ifPresent(attempt -> {
+          attempt.evaluate.cancelled();
+          link.stream.cancel(attempt.spec.id());
+        });
   }
 
   void requestAllProgress() {

@@ -289,10 +289,9 @@ final class WatchManagerTest {
     run();
     String all = LongStream.rangeClosed(1, 501).boxed().toList().toString();
     assertThat(stopped)
-        .allSatisfy(
-            slow ->
-                assertThat(String.join("", slow.took()).replace("][", ", ").replace("]1 [", ", "))
-                    .isEqualTo("1 " + all));
+        .allSatisfy(slow ->
+            assertThat(String.join("", slow.took()).replace("][", ", ").replace("]1 [", ", "))
+                .isEqualTo("1 " + all));
   }
 
   /** With a copy for each of them, a client with many watches would fall behind for ever. */

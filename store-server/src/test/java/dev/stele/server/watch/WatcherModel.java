@@ -69,10 +69,8 @@ final class WatcherModel {
     return streams.stream()
         .filter(stream -> stream.name.equals(name))
         .reduce((one, later) -> later)
-        .filter(
-            stream ->
-                stream.leftNanos < 0
-                    || now - stream.leftNanos < WatcherRegistry.RETENTION.toNanos());
+        .filter(stream ->
+            stream.leftNanos < 0 || now - stream.leftNanos < WatcherRegistry.RETENTION.toNanos());
   }
 
   List<WatcherRegistry.Known> known(long now) {

@@ -131,11 +131,10 @@ public final class Application implements Consumer<String> {
             found.completeExceptionally(status.asException());
           }
         });
-    return found.whenComplete(
-        (addresses, failure) -> {
-          resolver.shutdown();
-          timer.shutdown();
-        });
+    return found.whenComplete((addresses, failure) -> {
+      resolver.shutdown();
+      timer.shutdown();
+    });
   }
 
   private static <T> T wait(CompletableFuture<T> future) {

@@ -74,10 +74,9 @@ final class ShortLeasesIT {
     public static void main(String[] arguments) {
       try (StoreClient store = PatientClient.connect(arguments[0])) {
         IntStream.range(0, LEASES)
-            .mapToObj(
-                i ->
-                    CompletableFuture.runAsync(
-                        () -> hold(store, "w" + i), task -> new Thread(task).start()))
+            .mapToObj(i ->
+                CompletableFuture.runAsync(
+                    () -> hold(store, "w" + i), task -> new Thread(task).start()))
             .toList()
             .forEach(CompletableFuture::join);
       }

@@ -486,12 +486,11 @@ final class AuthCommandsTest {
       Duration[] left = {lease.remaining()};
       await("a renewal")
           .atMost(Duration.ofSeconds(30))
-          .until(
-              () -> {
-                Duration before = left[0];
-                left[0] = lease.remaining();
-                return left[0].compareTo(before) > 0;
-              });
+          .until(() -> {
+            Duration before = left[0];
+            left[0] = lease.remaining();
+            return left[0].compareTo(before) > 0;
+          });
     }
   }
 

@@ -37,13 +37,12 @@ final class TenantRaceTest {
         String limit = "limit facts " + round;
         await()
             .atMost(MAX_WAIT)
-            .until(
-                () ->
-                    cluster
-                            .node(cluster.awaitLeader(MAX_WAIT))
-                            .putPermission("tenant/acme", limit, MAX_WAIT)
-                            .join()
-                        instanceof Proposal.Decided);
+            .until(() ->
+                cluster
+                        .node(cluster.awaitLeader(MAX_WAIT))
+                        .putPermission("tenant/acme", limit, MAX_WAIT)
+                        .join()
+                    instanceof Proposal.Decided);
         assertThat(race(cluster, client, round)).filteredOn("won"::equals).hasSize(1);
         assertThat(
                 client
@@ -86,10 +85,9 @@ final class TenantRaceTest {
     cluster.restart(leader);
     assertThat(cluster.awaitReady(MAX_WAIT)).isTrue();
     assertThat(outcomes)
-        .allMatch(
-            it ->
-                it.equals("won")
-                    || it.contains("LimitExceededException: tenant acme uses " + round + " of"));
+        .allMatch(it ->
+            it.equals("won")
+                || it.contains("LimitExceededException: tenant acme uses " + round + " of"));
     return outcomes;
   }
 }

@@ -195,10 +195,9 @@ final class ConsoleProxyTest {
       cluster.kill(3 - second);
       await()
           .atMost(MAX_WAIT)
-          .untilAsserted(
-              () ->
-                  assertThat(send(tab.call("facts/list", "{}")).body())
-                      .contains("NO_QUORUM", "cannot reach any node"));
+          .untilAsserted(() ->
+              assertThat(send(tab.call("facts/list", "{}")).body())
+                  .contains("NO_QUORUM", "cannot reach any node"));
       cluster.mend();
       assertThat(tab.ok("facts/get", "{'key':'desired/moved'}").has("fact")).isTrue();
     }

@@ -93,14 +93,12 @@ final class DoctorCommandsTest {
   private static void putUntilSlow(String key) {
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () -> {
-              assertThat(
-                      run(admin, "put", key, "--json", "{\"specLocation\":\"" + BODY + "\"}").err())
-                  .isEmpty();
-              assertThat(run(admin, "cluster", "slow").out())
-                  .containsPattern("Facts/Put .*client/root .*ms .*" + key);
-            });
+        .untilAsserted(() -> {
+          assertThat(run(admin, "put", key, "--json", "{\"specLocation\":\"" + BODY + "\"}").err())
+              .isEmpty();
+          assertThat(run(admin, "cluster", "slow").out())
+              .containsPattern("Facts/Put .*client/root .*ms .*" + key);
+        });
   }
 
   private static Map<String, String> unzip(String name) throws IOException {
@@ -118,10 +116,9 @@ final class DoctorCommandsTest {
   void aYoungClusterHasNoFindings() throws Exception {
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () ->
-                assertThat(run(operator, "doctor"))
-                    .isEqualTo(new Result(0, "no problems found; checked n0, n1, n2\n", "")));
+        .untilAsserted(() ->
+            assertThat(run(operator, "doctor"))
+                .isEqualTo(new Result(0, "no problems found; checked n0, n1, n2\n", "")));
     assertThat(run(operator, "cluster", "clients").out())
         .containsPattern("client/operator +127.0.0.1 +n0 +grpc");
     assertThat(run(cluster.client("stranger"), "doctor").err())
@@ -154,11 +151,10 @@ final class DoctorCommandsTest {
     // Every node must have applied the grant.
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () ->
-                assertThat(runWith("--token-file=token", "doctor", "--bundle=all.zip").err())
-                    .startsWith("wrote ")
-                    .hasLineCount(1));
+        .untilAsserted(() ->
+            assertThat(runWith("--token-file=token", "doctor", "--bundle=all.zip").err())
+                .startsWith("wrote ")
+                .hasLineCount(1));
     Map<String, String> files = unzip("all.zip");
     assertThat(files)
         .containsKeys("findings.json", "status.json", "hashes.json", "nodes/n2/threads.txt");
@@ -214,14 +210,13 @@ final class DoctorCommandsTest {
     cluster.kill(2);
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () -> {
-              Result result = run(admin, "doctor", "--bundle=broken.zip");
-              assertThat(result.code()).isEqualTo(1);
-              assertThat(result.out())
-                  .startsWith("CRITICAL no-leader: ")
-                  .contains("1 of 3 voters", "node-down: No response from n1, n2", "next step: ");
-            });
+        .untilAsserted(() -> {
+          Result result = run(admin, "doctor", "--bundle=broken.zip");
+          assertThat(result.code()).isEqualTo(1);
+          assertThat(result.out())
+              .startsWith("CRITICAL no-leader: ")
+              .contains("1 of 3 voters", "node-down: No response from n1, n2", "next step: ");
+        });
     Map<String, String> files = unzip("broken.zip");
     assertThat(files).containsKeys("nodes/n0/threads.txt", "status.json");
     assertThat(files.get("problems.txt")).contains("nodes/n1/*.txt: ", "nodes/n2/slow.json: ");
@@ -244,13 +239,11 @@ final class DoctorCommandsTest {
               node.node(0).httpAddress().toString(), "is the wrong port: it serves HTTP",
               node.etcdEndpoints().get(0), "is the wrong port: it serves etcd's protocol",
               node.address(0).raft(), "the port of api.listen")
-          .forEach(
-              (endpoint, cause) -> {
-                Result result =
-                    new CliRun().run("doctor", "--endpoints=" + endpoint, "--timeout=30s");
-                assertThat(result.code()).isEqualTo(3);
-                assertThat(result.err()).contains(cause);
-              });
+          .forEach((endpoint, cause) -> {
+            Result result = new CliRun().run("doctor", "--endpoints=" + endpoint, "--timeout=30s");
+            assertThat(result.code()).isEqualTo(3);
+            assertThat(result.err()).contains(cause);
+          });
     }
   }
 }

@@ -264,20 +264,20 @@ final class EtcdFlagsTest {
       delimiter = '|',
       textBlock =
           """
-      --enable-v2 | --enable-v2
-      --auto-tls --cert-file=s.crt --client-cert-auth | --cert-file, --client-cert-auth, --auto-tls
-      --peer-trusted-ca-file=ca.crt --peer-cert-allowed-cn=etcd | peer connections have no TLS
-      --listen-client-urls=unix://socket:0,http://127.0.0.1:2379 | unix://socket:0
-      --listen-metrics-urls=unix://metrics:0 | unix://metrics:0
-      --advertise-client-urls=unix://socket:0 | unix://socket:0
-      TLS --listen-client-urls=http://127.0.0.1:0,https://127.0.0.1:2379 | http://127.0.0.1:0
-      --discovery-srv-name=a --log-level=WARN -- | --discovery-srv-name
-      --auto-compaction-mode=revision --auto-compaction-retention=5m | instead of 300000000000
-      --auto-compaction-retention=0h0m0s | is 0
-      TLS --auto-tls --peer-auto-tls | --peer-auto-tls is ignored
-      TLS --host-whitelist=example.test | --host-whitelist is ignored
-      TLS --client-cert-file=c.crt --client-key-file=c.key | --client-cert-file
-      """)
+          --enable-v2 | --enable-v2
+          --auto-tls --cert-file=s.crt --client-cert-auth | --cert-file, --client-cert-auth, --auto-tls
+          --peer-trusted-ca-file=ca.crt --peer-cert-allowed-cn=etcd | peer connections have no TLS
+          --listen-client-urls=unix://socket:0,http://127.0.0.1:2379 | unix://socket:0
+          --listen-metrics-urls=unix://metrics:0 | unix://metrics:0
+          --advertise-client-urls=unix://socket:0 | unix://socket:0
+          TLS --listen-client-urls=http://127.0.0.1:0,https://127.0.0.1:2379 | http://127.0.0.1:0
+          --discovery-srv-name=a --log-level=WARN -- | --discovery-srv-name
+          --auto-compaction-mode=revision --auto-compaction-retention=5m | instead of 300000000000
+          --auto-compaction-retention=0h0m0s | is 0
+          TLS --auto-tls --peer-auto-tls | --peer-auto-tls is ignored
+          TLS --host-whitelist=example.test | --host-whitelist is ignored
+          TLS --client-cert-file=c.crt --client-key-file=c.key | --client-cert-file
+          """)
   void warnsOfFlagsWithoutAnEffect(String flags, String warning) throws Exception {
     assertThat(String.join("\n", settings(flags).warnings())).contains(warning);
   }
@@ -316,14 +316,13 @@ final class EtcdFlagsTest {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String url = "http://127.0.0.1:" + taken.getLocalPort();
 
-      assertThatThrownBy(
-              () ->
-                  load(
-                      "--data-dir=etcd --listen-peer-urls="
-                          + url
-                          + " --initial-advertise-peer-urls="
-                          + url,
-                      Map.of()))
+      assertThatThrownBy(() ->
+              load(
+                  "--data-dir=etcd --listen-peer-urls="
+                      + url
+                      + " --initial-advertise-peer-urls="
+                      + url,
+                  Map.of()))
           .hasMessageContaining("cannot listen for peers");
     }
     assertThat(directory.resolve("etcd")).doesNotExist();

@@ -228,21 +228,19 @@ final class EtcdServeTest {
         assertThat(b.awaitReady(ServedMember.TIMEOUT)).isTrue();
         await()
             .atMost(ServedMember.TIMEOUT)
-            .until(
-                () ->
-                    ServedMember.run(directory, "etcdctl member list --endpoints=127.0.0.1:" + port)
-                        .contains("started, a,"));
+            .until(() ->
+                ServedMember.run(directory, "etcdctl member list --endpoints=127.0.0.1:" + port)
+                    .contains("started, a,"));
       }
       // Without a quorum, b calls only once for each election.
       await()
           .atMost(ServedMember.TIMEOUT)
-          .untilAsserted(
-              () -> {
-                DurableFiles.REAL.delete(directory.resolve("a.etcd"));
-                StoreConfig empty = plain("a", "127.0.0.2", port, "--initial-cluster-state=new");
-                assertThat(empty.node().id()).isEqualTo(id);
-                assertThat(empty.cluster().join()).isTrue();
-              });
+          .untilAsserted(() -> {
+            DurableFiles.REAL.delete(directory.resolve("a.etcd"));
+            StoreConfig empty = plain("a", "127.0.0.2", port, "--initial-cluster-state=new");
+            assertThat(empty.node().id()).isEqualTo(id);
+            assertThat(empty.cluster().join()).isTrue();
+          });
     }
   }
 

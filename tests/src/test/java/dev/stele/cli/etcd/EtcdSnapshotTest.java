@@ -365,20 +365,17 @@ final class EtcdSnapshotTest {
       for (Optional<SnapshotFact> next = reader.next(); next.isPresent(); next = reader.next()) {
         SnapshotFact fact = next.get();
         EtcdKeys.tryDecode(Key.trusted(Bytes.utf8(fact.key())))
-            .ifPresent(
-                key ->
-                    keys.add(
-                        KeyValue.newBuilder()
-                            .setKey(ByteString.copyFrom(key.unsafeArray()))
-                            .setValue(ByteString.copyFrom(fact.body()))
-                            .setCreateRevision(fact.createRevision())
-                            .setModRevision(fact.modRevision())
-                            .setVersion(fact.version())
-                            .setLease(
-                                fact.lease()
-                                    .map(lease -> EtcdKeys.leaseId(lease.name()))
-                                    .orElse(0L))
-                            .build()));
+            .ifPresent(key ->
+                keys.add(
+                    KeyValue.newBuilder()
+                        .setKey(ByteString.copyFrom(key.unsafeArray()))
+                        .setValue(ByteString.copyFrom(fact.body()))
+                        .setCreateRevision(fact.createRevision())
+                        .setModRevision(fact.modRevision())
+                        .setVersion(fact.version())
+                        .setLease(
+                            fact.lease().map(lease -> EtcdKeys.leaseId(lease.name())).orElse(0L))
+                        .build()));
       }
     }
     return keys;
@@ -436,13 +433,12 @@ final class EtcdSnapshotTest {
         Awaitility.await()
             .atMost(Duration.ofMinutes(1))
             .ignoreExceptions()
-            .until(
-                () -> {
-                  for (int i = 0; i < 6; i++) {
-                    client.put(bytes("/ballast/" + i), noise(new Random(i), 2 << 20), 0);
-                  }
-                  return true;
-                });
+            .until(() -> {
+              for (int i = 0; i < 6; i++) {
+                client.put(bytes("/ballast/" + i), noise(new Random(i), 2 << 20), 0);
+              }
+              return true;
+            });
         keys = client.all();
         assertThat(open(client).next().getRemainingBytes()).isPositive();
       }

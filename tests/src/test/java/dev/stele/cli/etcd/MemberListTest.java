@@ -27,11 +27,10 @@ final class MemberListTest {
       c.start(cluster);
       await()
           .atMost(ServedMember.TIMEOUT)
-          .untilAsserted(
-              () -> {
-                assertThat(a.etcdctl("member list")).contains(", b, ", ", c, ");
-                assertThat(b.etcdctl("member list")).contains(", a, ");
-              });
+          .untilAsserted(() -> {
+            assertThat(a.etcdctl("member list")).contains(", b, ", ", c, ");
+            assertThat(b.etcdctl("member list")).contains(", a, ");
+          });
 
       c.close();
       b.close();

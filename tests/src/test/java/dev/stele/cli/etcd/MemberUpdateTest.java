@@ -38,10 +38,9 @@ final class MemberUpdateTest {
       String third = second.replace("127.0.0.2", "127.0.0.3");
       await()
           .atMost(ServedMember.TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(b.etcdctl("member update " + id + " --peer-urls=" + third))
-                      .contains("updated"));
+          .untilAsserted(() ->
+              assertThat(b.etcdctl("member update " + id + " --peer-urls=" + third))
+                  .contains("updated"));
       assertThat(id(b, third)).isEqualTo(id);
       restartAt(a, "127.0.0.3");
       assertThat(a.etcdctl("get key --print-value-only")).isEqualTo("value");

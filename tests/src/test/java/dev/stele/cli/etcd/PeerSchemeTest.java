@@ -167,10 +167,9 @@ final class PeerSchemeTest {
           "--peer-trusted-ca-file=both.crt");
       assertWrites(a, b);
 
-      eventually(
-          () ->
-              assertThat(b.etcdctl(updateCommand(b, b, "https")))
-                  .contains("member b cannot reach member a with TLS"));
+      eventually(() ->
+          assertThat(b.etcdctl(updateCommand(b, b, "https")))
+              .contains("member b cannot reach member a with TLS"));
     }
   }
 

@@ -45,24 +45,21 @@ final class ExitingProgram {
     for (AutoCloseable owner : owners) {
       Runtime.getRuntime()
           .addShutdownHook(
-              new Thread(
-                  () ->
-                      close(
-                          () -> {
-                            exiting.await();
-                            owner.close();
-                          })));
+              new Thread(() ->
+                  close(() -> {
+                    exiting.await();
+                    owner.close();
+                  })));
     }
     if (way == Way.CLOSE_IN_A_HOOK) {
       System.exit(0);
     }
     for (Scene scene : scenes) {
-      scene.runInWork(
-          () -> {
-            exiting.countDown();
-            System.exit(0);
-            return true;
-          });
+      scene.runInWork(() -> {
+        exiting.countDown();
+        System.exit(0);
+        return true;
+      });
     }
     Thread.currentThread().join();
   }

@@ -249,11 +249,10 @@ final class LeaseIntentTest {
           .of(Kinds.DESIRED, scene.name)
           .ttl(Scene.TTL)
           .executor(queued::add)
-          .start(
-              pass -> {
-                ran.add("reconciliation");
-                return Next.done();
-              });
+          .start(pass -> {
+            ran.add("reconciliation");
+            return Next.done();
+          });
       Scene.await(() -> queued.size() == 2);
       scene.client.close();
       queued.forEach(Runnable::run);
@@ -270,11 +269,10 @@ final class LeaseIntentTest {
         (scene, closing) -> {
           AutoCloseable owner = closing.open(scene);
           CompletableFuture<Boolean> heldAfterClose = new CompletableFuture<>();
-          scene.runInWork(
-              () -> {
-                owner.close();
-                return heldAfterClose.complete(scene.holdsAnything());
-              });
+          scene.runInWork(() -> {
+            owner.close();
+            return heldAfterClose.complete(scene.holdsAnything());
+          });
           assertThat(heldAfterClose.get(25, SECONDS)).isFalse();
         });
   }
@@ -327,17 +325,16 @@ final class LeaseIntentTest {
 
   private static <S> Stream<DynamicTest> each(Map<String, S> table, String how, Check<S> check) {
     return table.entrySet().stream()
-        .map(
-            row ->
-                dynamicTest(
-                    row.getKey() + ": " + how,
-                    () -> {
-                      try (Scene scene = stage.next()) {
-                        check.run(scene, row.getValue());
-                      } catch (Throwable e) {
-                        throw new AssertionError(row.getKey() + ": " + how + ": " + e, e);
-                      }
-                    }));
+        .map(row ->
+            dynamicTest(
+                row.getKey() + ": " + how,
+                () -> {
+                  try (Scene scene = stage.next()) {
+                    check.run(scene, row.getValue());
+                  } catch (Throwable e) {
+                    throw new AssertionError(row.getKey() + ": " + how + ": " + e, e);
+                  }
+                }));
   }
 
   private static void interrupted(ThrowingCallable wait) {

@@ -248,11 +248,10 @@ final class Scenarios {
   private static LeaseHandle task(Scene s) {
     LeaseHandle lease = lease(s);
     CompletableFuture<?> unused =
-        lease.run(
-            () -> {
-              s.work();
-              return true;
-            });
+        lease.run(() -> {
+          s.work();
+          return true;
+        });
     return s.onceWorking(lease);
   }
 
@@ -319,17 +318,15 @@ final class Scenarios {
             .of(Kinds.DESIRED, s.name)
             .ttl(TTL)
             .workers(2)
-            .executor(
-                work -> {
-                  if (submitted.incrementAndGet() == 1) {
-                    new Thread(work).start();
-                  }
-                })
-            .start(
-                pass -> {
-                  s.work();
-                  return Next.done();
-                });
+            .executor(work -> {
+              if (submitted.incrementAndGet() == 1) {
+                new Thread(work).start();
+              }
+            })
+            .start(pass -> {
+              s.work();
+              return Next.done();
+            });
     Scene.await(() -> submitted.get() == 2);
     return s.onceWorking(controller);
   }

@@ -137,11 +137,10 @@ final class Scene implements AutoCloseable {
 
   boolean holdsAnything(String scene) {
     return observer.leases().list("", 0, "").join().leases().stream()
-            .anyMatch(
-                held ->
-                    held.lease().name().endsWith(scene)
-                        || held.lease().name().startsWith(scene + "/~")
-                        || held.holder().equals(scene))
+            .anyMatch(held ->
+                held.lease().name().endsWith(scene)
+                    || held.lease().name().startsWith(scene + "/~")
+                    || held.holder().equals(scene))
         || observer.claims().list(scene).join().stream()
             .anyMatch(claim -> claim.body().state() == Claim.State.OWNED);
   }

@@ -112,9 +112,8 @@ final class ReleasedProtocolTest {
   private static void add(String scope, EnumDescriptorProto values, Set<String> parts) {
     values
         .getValueList()
-        .forEach(
-            value ->
-                parts.add(
-                    scope + values.getName() + "." + value.getName() + " = " + value.getNumber()));
+        .forEach(value ->
+            parts.add(
+                scope + values.getName() + "." + value.getName() + " = " + value.getNumber()));
   }
 }

@@ -48,13 +48,12 @@ final class ReleasedRelayTest {
       await()
           .atMost(TIMEOUT)
           .ignoreExceptionsInstanceOf(CompletionException.class)
-          .untilAsserted(
-              () ->
-                  assertThat(
-                          Stream.of("in-snapshot", "followed", "missed")
-                              .map(name -> store.facts().get(Keys.desired(name)).join())
-                              .map(read -> read.fact().orElseThrow().body().replicas()))
-                      .containsExactly(1L, 2L, 3L));
+          .untilAsserted(() ->
+              assertThat(
+                      Stream.of("in-snapshot", "followed", "missed")
+                          .map(name -> store.facts().get(Keys.desired(name)).join())
+                          .map(read -> read.fact().orElseThrow().body().replicas()))
+                  .containsExactly(1L, 2L, 3L));
     }
   }
 

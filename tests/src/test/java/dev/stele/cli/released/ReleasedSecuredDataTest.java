@@ -134,13 +134,12 @@ final class ReleasedSecuredDataTest {
             .controller("machines")
             .of(Kinds.DESIRED, "rented/")
             .effects()
-            .start(
-                pass -> {
-                  AtomicBoolean ran = new AtomicBoolean();
-                  pass.once("rent", id -> ran.set(true));
-                  repeated.complete(ran.get());
-                  return Next.done();
-                })) {
+            .start(pass -> {
+              AtomicBoolean ran = new AtomicBoolean();
+              pass.once("rent", id -> ran.set(true));
+              repeated.complete(ran.get());
+              return Next.done();
+            })) {
       assertThat(repeated.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isFalse();
     }
   }

@@ -151,11 +151,10 @@ final class CopiedNodeTest {
     cluster.restart(2);
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> {
-              LocalRelay.stele("cluster", "transfer", "n0", "--endpoints", endpoint(1));
-              return cluster.leader().equals(OptionalInt.of(0));
-            });
+        .until(() -> {
+          LocalRelay.stele("cluster", "transfer", "n0", "--endpoints", endpoint(1));
+          return cluster.leader().equals(OptionalInt.of(0));
+        });
 
     await().atMost(TIMEOUT).until(() -> cluster.leader().orElse(0) != 0);
 
@@ -211,10 +210,9 @@ final class CopiedNodeTest {
   private void awaitDoctor(int node, String... evidence) {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(LocalRelay.stele("doctor", "-o", "json", "--endpoints", endpoint(node)))
-                    .contains(evidence));
+        .untilAsserted(() ->
+            assertThat(LocalRelay.stele("doctor", "-o", "json", "--endpoints", endpoint(node)))
+                .contains(evidence));
   }
 
   private void write(int node, String key) {

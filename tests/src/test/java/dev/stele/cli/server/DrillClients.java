@@ -159,12 +159,11 @@ final class DrillClients implements AutoCloseable {
   void excuseAfter(long revision) {
     gate.writeLock().lock();
     try {
-      acknowledged.forEach(
-          (key, written) -> {
-            if (written > revision) {
-              lost.add(key);
-            }
-          });
+      acknowledged.forEach((key, written) -> {
+        if (written > revision) {
+          lost.add(key);
+        }
+      });
       acknowledged.keySet().removeAll(lost);
     } finally {
       gate.writeLock().unlock();

@@ -141,10 +141,8 @@ final class MoveTest {
   private void awaitVoters(int node, List<NodeAddress> expected) {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(cluster.node(node).membership().members().voters())
-                    .containsAll(expected));
+        .untilAsserted(() ->
+            assertThat(cluster.node(node).membership().members().voters()).containsAll(expected));
   }
 
   private static void assertStopsAsCopy(ConfigBuilder config) {

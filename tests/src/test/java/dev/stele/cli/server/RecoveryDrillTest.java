@@ -140,10 +140,9 @@ final class RecoveryDrillTest {
           clients.check(next());
           await()
               .atMost(LocalCluster.START_TIMEOUT)
-              .untilAsserted(
-                  () ->
-                      assertThat(stele("hash", "--endpoints", cluster.endpoints().get(0)))
-                          .endsWith("exit code 0"));
+              .untilAsserted(() ->
+                  assertThat(stele("hash", "--endpoints", cluster.endpoints().get(0)))
+                      .endsWith("exit code 0"));
           awaitHealthy();
         } catch (Exception | AssertionError e) {
           throw new AssertionError(
@@ -157,19 +156,17 @@ final class RecoveryDrillTest {
   private void awaitHealthy() {
     await()
         .atMost(LocalCluster.START_TIMEOUT)
-        .untilAsserted(
-            () -> {
-              String report =
-                  stele("doctor", "-o", "json", "--endpoints", cluster.endpoints().get(0));
-              assertThat(report).contains("\"findings\"");
-              assertThat(
-                      Pattern.compile("\"rule\" ?: ?\"([a-z-]+)")
-                          .matcher(report)
-                          .results()
-                          .map(it -> it.group(1)))
-                  .as(report)
-                  .isSubsetOf("foreign-peer", "frequent-elections", "slow-disk", "slow-commits");
-            });
+        .untilAsserted(() -> {
+          String report = stele("doctor", "-o", "json", "--endpoints", cluster.endpoints().get(0));
+          assertThat(report).contains("\"findings\"");
+          assertThat(
+                  Pattern.compile("\"rule\" ?: ?\"([a-z-]+)")
+                      .matcher(report)
+                      .results()
+                      .map(it -> it.group(1)))
+              .as(report)
+              .isSubsetOf("foreign-peer", "frequent-elections", "slow-disk", "slow-commits");
+        });
   }
 
   private void awaitUnready(int node, String why) {
@@ -265,10 +262,9 @@ final class RecoveryDrillTest {
     assertDoesNotServe(ahead);
     await()
         .atMost(LocalCluster.START_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(stele("doctor", "--endpoints", cluster.endpoints().get(back)))
-                    .contains("stele snapshot recover"));
+        .untilAsserted(() ->
+            assertThat(stele("doctor", "--endpoints", cluster.endpoints().get(back)))
+                .contains("stele snapshot recover"));
     crash();
     restore(recover(ahead, held), 0, 1, 2);
     cluster.mend();
@@ -294,20 +290,19 @@ final class RecoveryDrillTest {
     NodeAddress at = cluster.address(node);
     await()
         .atMost(LocalCluster.START_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(
-                        stele(
-                            "cluster",
-                            "add",
-                            at.id(),
-                            "--api",
-                            at.api(),
-                            "--raft",
-                            at.raft(),
-                            "--endpoints",
-                            cluster.endpoints().get(other)))
-                    .endsWith("exit code 0"));
+        .untilAsserted(() ->
+            assertThat(
+                    stele(
+                        "cluster",
+                        "add",
+                        at.id(),
+                        "--api",
+                        at.api(),
+                        "--raft",
+                        at.raft(),
+                        "--endpoints",
+                        cluster.endpoints().get(other)))
+                .endsWith("exit code 0"));
     cluster.mend();
     cluster.kill(node);
     swap(data(node), old);
@@ -343,11 +338,10 @@ final class RecoveryDrillTest {
     cluster.kill(0);
     swap(data(0), foreign);
     // The leader's first call makes n0 unready. Until then, it may serve the foreign cluster.
-    clients.withoutPublisher(
-        () -> {
-          cluster.restart(0);
-          awaitUnready(0, "an older one lists it as a member");
-        });
+    clients.withoutPublisher(() -> {
+      cluster.restart(0);
+      awaitUnready(0, "an older one lists it as a member");
+    });
     assertThat(cluster.node(0).awaitReady(Duration.ZERO)).isFalse();
     clients.awaitWrites();
     assertDoesNotServe(0);
@@ -416,10 +410,9 @@ final class RecoveryDrillTest {
     String endpoint = cluster.endpoints().get(node);
     await()
         .atMost(LocalCluster.START_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(stele("cluster", "status", "--endpoints", endpoint))
-                    .contains("FOREIGN_PEER"));
+        .untilAsserted(() ->
+            assertThat(stele("cluster", "status", "--endpoints", endpoint))
+                .contains("FOREIGN_PEER"));
   }
 
   private void restore(Path file, int... nodes) throws IOException {

@@ -70,11 +70,10 @@ final class RejoinTest {
     await()
         .alias("the leader misses the killed node")
         .atMost(TIMEOUT)
-        .until(
-            () ->
-                needsForQuorum(
-                    cluster.node(cluster.awaitLeader(TIMEOUT)).membership().repairs().orElseThrow(),
-                    node));
+        .until(() ->
+            needsForQuorum(
+                cluster.node(cluster.awaitLeader(TIMEOUT)).membership().repairs().orElseThrow(),
+                node));
     assertThat(stele("cluster", "rejoin", data(node).toString()))
         .contains("keeps its data", "quorum")
         .endsWith("exit code 3");
@@ -171,12 +170,11 @@ final class RejoinTest {
     lost.forEach(this::assertHasTheData);
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              Members members = cluster.node(2).membership().members();
-              assertThat(members.voters()).hasSize(5);
-              assertThat(members.learners()).containsExactly(at);
-            });
+        .untilAsserted(() -> {
+          Members members = cluster.node(2).membership().members();
+          assertThat(members.voters()).hasSize(5);
+          assertThat(members.learners()).containsExactly(at);
+        });
   }
 
   @Test
@@ -365,17 +363,16 @@ final class RejoinTest {
   private void assertRefusesWrites(int node) {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(
-                        stele(
-                            "put",
-                            "desired/a",
-                            "--replicas=1",
-                            "--timeout=1s",
-                            "--endpoints",
-                            cluster.endpoints().get(node)))
-                    .contains("CORRUPT"));
+        .untilAsserted(() ->
+            assertThat(
+                    stele(
+                        "put",
+                        "desired/a",
+                        "--replicas=1",
+                        "--timeout=1s",
+                        "--endpoints",
+                        cluster.endpoints().get(node)))
+                .contains("CORRUPT"));
   }
 
   /** The configuration of a node that lists only itself. */

@@ -120,9 +120,8 @@ final class RelayOutageTest {
       cluster.restart(0);
       await()
           .atMost(TIMEOUT)
-          .until(
-              () ->
-                  put(atNodes, "app/large", "x".repeat(200_000)) > 0 && !hasFirstSegment(cluster));
+          .until(() ->
+              put(atNodes, "app/large", "x".repeat(200_000)) > 0 && !hasFirstSegment(cluster));
       put(atNodes, "app/a", "2");
 
       // If its first poll times out, the relay is ready with the state that it saved.
@@ -171,10 +170,9 @@ final class RelayOutageTest {
       cluster.restart(0, old -> StoreConfig.of(settings));
       await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(relay.get("web", "/v1/cluster/hello"))
-                      .containsPattern("\"epoch\": ?\"?1"));
+          .untilAsserted(() ->
+              assertThat(relay.get("web", "/v1/cluster/hello"))
+                  .containsPattern("\"epoch\": ?\"?1"));
       relay.ready();
       try (StoreClient atRelay = client(List.of(relay.endpoint())).build()) {
         assertThat(read(atRelay, "app/a", ReadMode.local())).isEqualTo("1");
@@ -219,37 +217,30 @@ final class RelayOutageTest {
 
       // A relay that needs more than a second to respond blocks it with another message.
       await()
-          .untilAsserted(
-              () ->
-                  assertThat(
-                          LocalRelay.stele(
-                              "cluster",
-                              "level",
-                              "--raise",
-                              "--endpoints",
-                              cluster.endpoints().get(0)))
-                      .contains("6 is blocked by r0")
-                      .endsWith("code 1"));
+          .untilAsserted(() ->
+              assertThat(
+                      LocalRelay.stele(
+                          "cluster", "level", "--raise", "--endpoints", cluster.endpoints().get(0)))
+                  .contains("6 is blocked by r0")
+                  .endsWith("code 1"));
       await()
-          .untilAsserted(
-              () ->
-                  assertThatThrownBy(() -> client.cluster().raiseFeatureLevel(6).join())
-                      .hasMessageContaining("relay r0 supports levels up to 5"));
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> client.cluster().raiseFeatureLevel(6).join())
+                  .hasMessageContaining("relay r0 supports levels up to 5"));
     }
   }
 
   @Test
   void configurationOfARelayNeedsACredentialAndAnAddress() {
-    assertThatThrownBy(
-            () ->
-                StoreConfig.of(
-                    Map.of(
-                        "relay.upstreams",
-                        "n0:7400",
-                        "api.listen",
-                        "0.0.0.0:7400",
-                        "cluster.join",
-                        "true")))
+    assertThatThrownBy(() ->
+            StoreConfig.of(
+                Map.of(
+                    "relay.upstreams",
+                    "n0:7400",
+                    "api.listen",
+                    "0.0.0.0:7400",
+                    "cluster.join",
+                    "true")))
         .hasMessageContainingAll("stele cert relay", "relay.advertise", "cluster.join");
     assertThatThrownBy(() -> StoreConfig.of(Map.of("relay.upstreams", "n0:70000")))
         .hasMessageContaining("relay.upstreams");

@@ -19,10 +19,10 @@ import dev.stele.server.testing.FreePorts;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.StreamObserver;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -210,11 +210,9 @@ final class RelayScaleIT {
       response
           .getEvents()
           .getEventsList()
-          .forEach(
-              event ->
-                  delays.add(
-                      System.nanoTime()
-                          - Long.parseLong(event.getFact().getBody().toStringUtf8())));
+          .forEach(event ->
+              delays.add(
+                  System.nanoTime() - Long.parseLong(event.getFact().getBody().toStringUtf8())));
     }
 
     @Override

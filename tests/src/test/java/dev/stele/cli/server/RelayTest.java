@@ -84,11 +84,8 @@ final class RelayTest {
     String large = "x".repeat(200_000);
     atNodes.facts().put(Keys.kind("large"), KindPolicy.bytes().withMaxBodyBytes(256 << 10)).join();
     IntStream.range(0, 12)
-        .mapToObj(
-            i ->
-                atNodes
-                    .facts()
-                    .put(Keys.bytes("large/" + i), large.getBytes(StandardCharsets.UTF_8)))
+        .mapToObj(i ->
+            atNodes.facts().put(Keys.bytes("large/" + i), large.getBytes(StandardCharsets.UTF_8)))
         .toList()
         .forEach(CompletableFuture::join);
 
@@ -108,10 +105,9 @@ final class RelayTest {
             .join()) {
       await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(relay.get("http", "/metrics"))
-                      .containsPattern("stele_lease_renewals_relayed_total\\S* [1-9]"));
+          .untilAsserted(() ->
+              assertThat(relay.get("http", "/metrics"))
+                  .containsPattern("stele_lease_renewals_relayed_total\\S* [1-9]"));
       assertThat(atRelay.leases().get(lease.name()).join()).isPresent();
     }
   }
@@ -168,10 +164,9 @@ final class RelayTest {
       // The relay stays listed for 8 to 10 s, which leaves no time to load the command's classes.
       await()
           .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(stele("doctor", "--endpoints", cluster.endpoints().get(0)))
-                      .contains("relay other at " + other.endpoint() + ": lag "));
+          .untilAsserted(() ->
+              assertThat(stele("doctor", "--endpoints", cluster.endpoints().get(0)))
+                  .contains("relay other at " + other.endpoint() + ": lag "));
       other.server().kill();
       AppliedReport soon =
           atNodes
@@ -191,11 +186,10 @@ final class RelayTest {
   void statusListsTheRelayAndIsRefusedThere() {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(stele("cluster", "status", "--endpoints", cluster.endpoints().get(1)))
-                    .containsPattern("RELAY .* LAG")
-                    .containsPattern("r0 +" + relay.endpoint() + " +yes"));
+        .untilAsserted(() ->
+            assertThat(stele("cluster", "status", "--endpoints", cluster.endpoints().get(1)))
+                .containsPattern("RELAY .* LAG")
+                .containsPattern("r0 +" + relay.endpoint() + " +yes"));
     assertThat(stele("cluster", "status", "--endpoints", relay.endpoint()))
         .contains("this is a relay")
         .contains(cluster.endpoints())
@@ -208,12 +202,11 @@ final class RelayTest {
   void prefersAFollower() throws InterruptedException {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              Endpoint leader = cluster.node(cluster.awaitLeader(TIMEOUT)).httpAddress();
-              assertThat(LocalRelay.http(leader.toString(), "/metrics"))
-                  .containsPattern("stele_relays_fed\\S* 0");
-            });
+        .untilAsserted(() -> {
+          Endpoint leader = cluster.node(cluster.awaitLeader(TIMEOUT)).httpAddress();
+          assertThat(LocalRelay.http(leader.toString(), "/metrics"))
+              .containsPattern("stele_relays_fed\\S* 0");
+        });
   }
 
   @Test

@@ -189,11 +189,10 @@ final class ReplacementTest {
   private static void awaitVoter(StoreServer node, NodeAddress voter) {
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> {
-              assertThat(node.whyNotReady()).isEmpty();
-              assertThat(node.membership().members().voters()).contains(voter);
-            });
+        .untilAsserted(() -> {
+          assertThat(node.whyNotReady()).isEmpty();
+          assertThat(node.membership().members().voters()).contains(voter);
+        });
   }
 
   private static void awaitUnready(StoreServer node, String why) {

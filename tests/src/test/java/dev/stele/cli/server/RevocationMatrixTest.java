@@ -266,9 +266,8 @@ final class RevocationMatrixTest {
   /** The credentials that end with time are checked last, so that nothing waits for them. */
   @TestFactory
   Stream<DynamicTest> accessEndsOrTheCommandSaysThatItRemains() {
-    WAYS.forEach(
-        way ->
-            way.kinds().forEach(kind -> rows.add(new Row(kind, way, "c" + (100 + rows.size())))));
+    WAYS.forEach(way ->
+        way.kinds().forEach(kind -> rows.add(new Row(kind, way, "c" + (100 + rows.size())))));
     return Stream.concat(
         rows.stream().map(row -> dynamicTest(row.kind + ": " + row.way.steps(), row::run)),
         rows.stream()

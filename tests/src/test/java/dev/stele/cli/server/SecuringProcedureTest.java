@@ -135,31 +135,29 @@ final class SecuringProcedureTest {
     await()
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(300))
-        .until(
-            () -> {
-              String line =
-                  put.formatted(follower, String.join(" ", credentials), runs.incrementAndGet());
-              Result result = run(line, "cron");
-              assertThat(result.code()).as(result.err()).isZero();
-              return events.get() > before;
-            });
+        .until(() -> {
+          String line =
+              put.formatted(follower, String.join(" ", credentials), runs.incrementAndGet());
+          Result result = run(line, "cron");
+          assertThat(result.code()).as(result.err()).isZero();
+          return events.get() > before;
+        });
   }
 
   private void awaitOnly(String block, String rule, String evidence) {
     await()
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(300))
-        .untilAsserted(
-            () -> {
-              Result result = check(block, SHORT);
-              assertThat(result.code()).isEqualTo(1);
-              assertThat(result.out().lines().filter(line -> line.startsWith("WARNING")))
-                  .as(result.out())
-                  .singleElement()
-                  .asString()
-                  .contains(rule);
-              assertThat(result.out()).containsPattern(evidence);
-            });
+        .untilAsserted(() -> {
+          Result result = check(block, SHORT);
+          assertThat(result.code()).isEqualTo(1);
+          assertThat(result.out().lines().filter(line -> line.startsWith("WARNING")))
+              .as(result.out())
+              .singleElement()
+              .asString()
+              .contains(rule);
+          assertThat(result.out()).containsPattern(evidence);
+        });
   }
 
   private void awaitSafe(String block) {
@@ -167,11 +165,10 @@ final class SecuringProcedureTest {
     await()
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(300))
-        .untilAsserted(
-            () -> {
-              last.set(check(block, SHORT));
-              assertThat(last.get().code()).as(last.get().out()).isZero();
-            });
+        .untilAsserted(() -> {
+          last.set(check(block, SHORT));
+          assertThat(last.get().code()).as(last.get().out()).isZero();
+        });
     assertThat(last.get().out()).contains(" is safe;", "the last 2 s on n0, n1, n2");
   }
 

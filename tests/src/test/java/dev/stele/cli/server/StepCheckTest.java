@@ -80,10 +80,9 @@ final class StepCheckTest {
     await()
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(200))
-        .untilAsserted(
-            () ->
-                assertThat(run("doctor --period 1s --before " + step))
-                    .containsPattern("(?s)" + pattern));
+        .untilAsserted(() ->
+            assertThat(run("doctor --period 1s --before " + step))
+                .containsPattern("(?s)" + pattern));
   }
 
   /** Opens a stream, and waits for the response to its only request. */

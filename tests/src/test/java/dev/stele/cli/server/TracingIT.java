@@ -66,10 +66,9 @@ final class TracingIT {
     Path log = directory.resolve("log");
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () ->
-                !server.isAlive()
-                    || new String(Files.readAllBytes(log), StandardCharsets.UTF_8).contains(text));
+        .until(() ->
+            !server.isAlive()
+                || new String(Files.readAllBytes(log), StandardCharsets.UTF_8).contains(text));
     assertThat(log).content().contains(text);
   }
 

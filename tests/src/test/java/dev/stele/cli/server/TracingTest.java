@@ -134,9 +134,8 @@ final class TracingTest {
     OBSERVATIONS
         .observationConfig()
         // Requests outside a test's trace must not use up the nodes' rate limit.
-        .observationPredicate(
-            (name, context) ->
-                !name.equals(REQUEST) || OBSERVATIONS.getCurrentObservation() != null)
+        .observationPredicate((name, context) ->
+            !name.equals(REQUEST) || OBSERVATIONS.getCurrentObservation() != null)
         .observationHandler(
             new FirstMatchingCompositeObservationHandler(
                 new PropagatingSenderTracingObservationHandler<>(application, w3c),
@@ -175,11 +174,10 @@ final class TracingTest {
   /** Runs {@code work} in a new trace, and returns the id of its root span. */
   private static String inTrace(Runnable work) {
     return Observation.createNotStarted("deploy", OBSERVATIONS)
-        .observe(
-            () -> {
-              work.run();
-              return application.currentSpan().context().spanId();
-            });
+        .observe(() -> {
+          work.run();
+          return application.currentSpan().context().spanId();
+        });
   }
 
   private static CompletableFuture<Fact<DesiredState>> put(StoreClient client, String name) {
@@ -205,12 +203,11 @@ final class TracingTest {
                 .controller("web")
                 .of(Kinds.DESIRED, "prod/")
                 .wakes(Kinds.DESIRED, "shared/", fact -> Set.of("prod/dependent"))
-                .start(
-                    pass -> {
-                      put(operator, "status/" + pass.key().name()).join();
-                      reconciled.add(pass.key().name());
-                      return Next.done();
-                    })) {
+                .start(pass -> {
+                  put(operator, "status/" + pass.key().name()).join();
+                  reconciled.add(pass.key().name());
+                  return Next.done();
+                })) {
       put(writer, "prod/first").join();
       await().atMost(MAX_WAIT).until(() -> reconciled.contains("prod/first"));
 
@@ -266,9 +263,8 @@ final class TracingTest {
       assertThat(atLeader).extracting(Received::trace).containsOnly(request.trace());
       assertThat(children(atLeader.get(0), "stele.apply", 3))
           .containsExactlyElementsOf(
-              collector.spans(
-                  span ->
-                      span.trace().equals(request.trace()) && span.name().equals("stele.apply")));
+              collector.spans(span ->
+                  span.trace().equals(request.trace()) && span.name().equals("stele.apply")));
     }
   }
 

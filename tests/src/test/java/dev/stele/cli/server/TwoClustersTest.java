@@ -209,10 +209,9 @@ final class TwoClustersTest {
   private void awaitForeignPeer(int node) {
     await()
         .atMost(LocalCluster.START_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(LocalRelay.http(http(node), "/metrics"))
-                    .containsPattern("FOREIGN_PEER.* 1"));
+        .untilAsserted(() ->
+            assertThat(LocalRelay.http(http(node), "/metrics"))
+                .containsPattern("FOREIGN_PEER.* 1"));
   }
 
   private String http(int node) {

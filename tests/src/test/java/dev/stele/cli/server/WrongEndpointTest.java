@@ -56,10 +56,9 @@ final class WrongEndpointTest {
       client.facts().put(web, DesiredState.replicas(200)).join();
       await()
           .atMost(TIMEOUT)
-          .until(
-              () ->
-                  replica.get(web).orElseThrow().body().replicas() == 200
-                      && watch.state() == WatchState.LIVE);
+          .until(() ->
+              replica.get(web).orElseThrow().body().replicas() == 200
+                  && watch.state() == WatchState.LIVE);
       assertThat(lease.state()).isNotEqualTo(LeaseState.LOST);
 
       swap(cluster, data);

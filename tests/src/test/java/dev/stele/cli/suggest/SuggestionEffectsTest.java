@@ -126,11 +126,10 @@ final class SuggestionEffectsTest {
   @TestFactory
   Stream<DynamicTest> eachSuggestionHasTheEffectOfItsOriginal() throws IOException {
     return lines().stream()
-        .map(
-            line ->
-                DynamicTest.dynamicTest(
-                    line,
-                    () -> assertTimeoutPreemptively(MAX_WAIT.multipliedBy(3), () -> follow(line))));
+        .map(line ->
+            DynamicTest.dynamicTest(
+                line,
+                () -> assertTimeoutPreemptively(MAX_WAIT.multipliedBy(3), () -> follow(line))));
   }
 
   private static void follow(String line) throws Exception {
@@ -254,9 +253,8 @@ final class SuggestionEffectsTest {
       }
       isSeeded = false;
       poll()
-          .until(
-              () ->
-                  task.isDone() || hasSeen(out.toString(UTF_8) + handled(), expected, store::seed));
+          .until(() ->
+              task.isDone() || hasSeen(out.toString(UTF_8) + handled(), expected, store::seed));
       return task.isDone() ? task.get() : new Result(0, out.toString(UTF_8), "");
     } finally {
       thread.interrupt();

@@ -140,19 +140,17 @@ final class Browser implements AutoCloseable {
   }
 
   void shows(String selector, String... texts) {
-    eventually(
-        () ->
-            assertThat(text(selector))
-                .as(() -> selector + " of: " + text("body").replaceAll("\\s+", " "))
-                .contains(texts));
+    eventually(() ->
+        assertThat(text(selector))
+            .as(() -> selector + " of: " + text("body").replaceAll("\\s+", " "))
+            .contains(texts));
   }
 
   void has(int elements, String selector) {
-    eventually(
-        () ->
-            assertThat(count(selector))
-                .as(() -> selector + " of: " + text("body").replaceAll("\\s+", " "))
-                .isEqualTo(elements));
+    eventually(() ->
+        assertThat(count(selector))
+            .as(() -> selector + " of: " + text("body").replaceAll("\\s+", " "))
+            .isEqualTo(elements));
   }
 
   void awaitLoaded() {

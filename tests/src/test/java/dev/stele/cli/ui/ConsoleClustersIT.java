@@ -134,10 +134,10 @@ final class ConsoleClustersIT {
         String millis =
             browser.script(
                 """
-            while (!document.querySelector('.entries a')) await new Promise(requestAnimationFrame);
-            await new Promise(requestAnimationFrame);
-            return Math.round(performance.now());
-            """);
+                while (!document.querySelector('.entries a')) await new Promise(requestAnimationFrame);
+                await new Promise(requestAnimationFrame);
+                return Math.round(performance.now());
+                """);
         System.out.println(
             "facts page with 100,000 facts, " + visit + " visit: usable after " + millis + " ms");
       }
@@ -146,9 +146,9 @@ final class ConsoleClustersIT {
       assertThat(
               browser.script(
                   """
-          return performance.getEntriesByType('resource').filter(it => it.name.includes('/v1/facts/'))
-              .reduce((sum, it) => sum + it.decodedBodySize, 0);
-          """))
+                  return performance.getEntriesByType('resource').filter(it => it.name.includes('/v1/facts/'))
+                      .reduce((sum, it) => sum + it.decodedBodySize, 0);
+                  """))
           .asInt()
           .as("bytes of facts")
           .isBetween(1, 100_000);

@@ -56,12 +56,11 @@ final class ConsolePagesIT {
   @Test
   void theLoadPageShowsStagesClientsAndQuotas() {
     browser.go("load?slow=all&clients=all");
-    Browser.eventually(
-        () -> {
-          cluster.desire("load", 1);
-          assertThat(browser.text("main"))
-              .contains("desired/load", "Facts/Put", "commit", "grpc", "json");
-        });
+    Browser.eventually(() -> {
+      cluster.desire("load", 1);
+      assertThat(browser.text("main"))
+          .contains("desired/load", "Facts/Put", "commit", "grpc", "json");
+    });
     browser.shows(".quotas", "desired", "of 100,000");
   }
 
@@ -88,12 +87,10 @@ final class ConsolePagesIT {
     long last = cluster.desire("past/web", 3);
     browser.shows(".body", "\"replicas\": 3");
     // The slider polls the revision, so it can be behind the page.
-    Browser.eventually(
-        () ->
-            assertThat(
-                    Long.parseLong(
-                        browser.script("return document.querySelector('[type=range]').max")))
-                .isGreaterThanOrEqualTo(last));
+    Browser.eventually(() ->
+        assertThat(
+                Long.parseLong(browser.script("return document.querySelector('[type=range]').max")))
+            .isGreaterThanOrEqualTo(last));
 
     browser.fill("#revision", (first + 1) + "\n");
     browser.shows(".body", "\"replicas\": 2");
@@ -330,11 +327,10 @@ final class ConsolePagesIT {
   private static void steer(String action, String phase) {
     browser.click(action);
     browser.shows("dialog ins", phase);
-    Browser.eventually(
-        () -> {
-          browser.script("document.querySelector('dialog .primary')?.click()");
-          assertThat(browser.count("dialog")).isZero();
-        });
+    Browser.eventually(() -> {
+      browser.script("document.querySelector('dialog .primary')?.click()");
+      assertThat(browser.count("dialog")).isZero();
+    });
   }
 
   @Test

@@ -107,11 +107,10 @@ final class ProxiesIT {
       for (String wait : List.of("60s", "5s")) {
         assertThat(
                 proxies.stream()
-                    .map(
-                        proxy ->
-                            HTTP.sendAsync(
-                                request(proxy, key + "&wait=" + wait).build(),
-                                BodyHandlers.discarding()))
+                    .map(proxy ->
+                        HTTP.sendAsync(
+                            request(proxy, key + "&wait=" + wait).build(),
+                            BodyHandlers.discarding()))
                     .toList())
             .extracting(response -> response.join().statusCode())
             .containsOnly(200);
@@ -152,10 +151,9 @@ final class ProxiesIT {
       nginx.start();
       browser.shows("main", "Live", "desired/ui/missed");
       browser.has(2, "tbody tr");
-      Browser.eventually(
-          () ->
-              assertThat(browser.script("return seen.join()"))
-                  .isEqualTo("desired/ui/first,desired/ui/missed"));
+      Browser.eventually(() ->
+          assertThat(browser.script("return seen.join()"))
+              .isEqualTo("desired/ui/first,desired/ui/missed"));
       browser.assertNoScriptErrors();
     }
   }

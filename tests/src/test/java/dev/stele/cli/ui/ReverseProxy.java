@@ -63,11 +63,11 @@ final class ReverseProxy implements AutoCloseable {
 
   private static String withMainBlocks(String http) {
     return """
-        daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-        http {
-          access_log off; client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3;
-          uwsgi_temp_path t4; scgi_temp_path t5;
-        """
+    daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
+    http {
+      access_log off; client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3;
+      uwsgi_temp_path t4; scgi_temp_path t5;
+    """
         + http
         + "}\n";
   }

@@ -78,11 +78,10 @@ record WebCluster(LocalCluster nodes, StoreClient store) implements AutoCloseabl
             .header("Content-Type", "application/json")
             .POST(HttpRequest.BodyPublishers.ofString(json))
             .build();
-    Browser.eventually(
-        () -> {
-          HttpResponse<String> response = HTTP.send(request, HttpResponse.BodyHandlers.ofString());
-          assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
-        });
+    Browser.eventually(() -> {
+      HttpResponse<String> response = HTTP.send(request, HttpResponse.BodyHandlers.ofString());
+      assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+    });
   }
 
   @Override

@@ -126,16 +126,15 @@ final class ClientLoad implements AutoCloseable {
     await().atMost(MAX_WAIT).until(() -> lease.state() == LeaseState.HELD);
     assertThat(client.leases().get("upgrade/boss").join().orElseThrow().lease().token())
         .isEqualTo(lease.token());
-    acknowledged.forEach(
-        (key, count) -> {
-          assertThat(client.facts().get(Keys.raw(key)).join().fact().orElseThrow().version())
-              .as("writes of %s that took effect", key)
-              .isEqualTo(count);
-          List<Long> all = LongStream.rangeClosed(1, count).boxed().toList();
-          await()
-              .atMost(MAX_WAIT)
-              .untilAsserted(() -> assertThat(List.copyOf(watched.get(key))).isEqualTo(all));
-        });
+    acknowledged.forEach((key, count) -> {
+      assertThat(client.facts().get(Keys.raw(key)).join().fact().orElseThrow().version())
+          .as("writes of %s that took effect", key)
+          .isEqualTo(count);
+      List<Long> all = LongStream.rangeClosed(1, count).boxed().toList();
+      await()
+          .atMost(MAX_WAIT)
+          .untilAsserted(() -> assertThat(List.copyOf(watched.get(key))).isEqualTo(all));
+    });
   }
 
   @Override

@@ -57,12 +57,11 @@ final class RollingUpgradeTest {
       for (int node = 0; node < NODES; node++) {
         // A node that needs more than a second to respond blocks it with another message.
         await()
-            .untilAsserted(
-                () ->
-                    assertThatThrownBy(() -> operator.cluster().raiseFeatureLevel(2).join())
-                        .isInstanceOf(CompletionException.class)
-                        .hasCauseInstanceOf(CompareFailedException.class)
-                        .hasMessageContaining("node n2 supports levels up to 1"));
+            .untilAsserted(() ->
+                assertThatThrownBy(() -> operator.cluster().raiseFeatureLevel(2).join())
+                    .isInstanceOf(CompletionException.class)
+                    .hasCauseInstanceOf(CompareFailedException.class)
+                    .hasMessageContaining("node n2 supports levels up to 1"));
         restart(cluster, load, node, 2);
       }
       // It is not raised yet, so that there is a way back.
@@ -111,10 +110,9 @@ final class RollingUpgradeTest {
 
   private static int raiseOnceAllNodesRespond(StoreClient operator) {
     return await()
-        .ignoreExceptionsMatching(
-            e ->
-                e.getCause() instanceof CompareFailedException
-                    && !String.valueOf(e.getMessage()).contains("supports levels up to"))
+        .ignoreExceptionsMatching(e ->
+            e.getCause() instanceof CompareFailedException
+                && !String.valueOf(e.getMessage()).contains("supports levels up to"))
         .until(() -> operator.cluster().raiseFeatureLevel(2).join(), level -> true);
   }
 

@@ -87,12 +87,11 @@ final class CacheRows {
       r.started(replica::status);
       replica.awaitReady(FOREVER);
       ReplicaView view = replica.view();
-      r.together(
-          i -> {
-            assertThat(value(replica.get(r.key))).isOne();
-            assertThat(value(replica.get(r.key, Staleness.atMost(FOREVER)))).isOne();
-            verify(r, view, revision);
-          });
+      r.together(i -> {
+        assertThat(value(replica.get(r.key))).isOne();
+        assertThat(value(replica.get(r.key, Staleness.atMost(FOREVER)))).isOne();
+        verify(r, view, revision);
+      });
       assertThat(replica.status().state()).isPresent();
       r.running();
       r.seed(2);
@@ -106,12 +105,11 @@ final class CacheRows {
     InformerBuilder builder = r.store.informer().select(COUNTER, r.prefix).index(index);
     try (Informer informer = builder.cache(r.directory).maxBytes(1 << 20).start()) {
       r.started(informer::status);
-      r.together(
-          i -> {
-            verify(r, await(informer.atLeast(revision)), revision);
-            assertThat(value(informer.view().by(index, "1").stream().findAny())).isOne();
-            assertThat(informer.view().skippingUnreadable().unreadable()).isEmpty();
-          });
+      r.together(i -> {
+        verify(r, await(informer.atLeast(revision)), revision);
+        assertThat(value(informer.view().by(index, "1").stream().findAny())).isOne();
+        assertThat(informer.view().skippingUnreadable().unreadable()).isEmpty();
+      });
       AtomicLong seen = new AtomicLong();
       Informer.Subscription listener =
           informer.listen(changes -> seen.set(value(changes.get(0).after(COUNTER))));

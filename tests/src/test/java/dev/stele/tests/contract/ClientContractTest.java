@@ -88,13 +88,12 @@ class ClientContractTest {
     String lastToExpire = await(client.store.leases().acquireAnonymous(longest)).name();
     fault.begin(() -> setWorking.accept(client, false));
     FutureTask<List<Run>> rest =
-        new FutureTask<>(
-            () -> {
-              try (client) {
-                Run.until(() -> await(nodes.witness.leases().get(lastToExpire)).isEmpty());
-                return fault.end(() -> setWorking.accept(client, true));
-              }
-            });
+        new FutureTask<>(() -> {
+          try (client) {
+            Run.until(() -> await(nodes.witness.leases().get(lastToExpire)).isEmpty());
+            return fault.end(() -> setWorking.accept(client, true));
+          }
+        });
     new Thread(rest, "contract-" + kind).start();
     return rest;
   }

@@ -189,10 +189,8 @@ final class ControllerRows {
   static void steerRollout(Run r) throws Exception {
     Rollouts rollouts = r.store.rollouts();
     await(rollouts.begin(r.name, counter(1), Plan.first(r.key, 1)));
-    r.together(
-        i ->
-            assertThat(await(rollouts.pause(r.name)).body().phase())
-                .isEqualTo(Rollout.Phase.PAUSED));
+    r.together(i ->
+        assertThat(await(rollouts.pause(r.name)).body().phase()).isEqualTo(Rollout.Phase.PAUSED));
     assertThat(await(rollouts.resume(r.name)).body().phase()).isEqualTo(Rollout.Phase.PROGRESSING);
     assertThat(await(rollouts.abort(r.name, "no")).body().phase()).isEqualTo(Rollout.Phase.FAILED);
   }

@@ -82,15 +82,14 @@ final class FactRows {
           return body.orElseThrow();
         };
     AtomicLong total = new AtomicLong(1);
-    r.together(
-        i -> {
-          try {
-            await(r.store.facts().update(r.key, inPlace));
-            total.incrementAndGet();
-          } catch (CompareFailedException starved) {
-            assertThat(starved).hasMessageContaining("timed out");
-          }
-        });
+    r.together(i -> {
+      try {
+        await(r.store.facts().update(r.key, inPlace));
+        total.incrementAndGet();
+      } catch (CompareFailedException starved) {
+        assertThat(starved).hasMessageContaining("timed out");
+      }
+    });
     assertThat(total).hasValueGreaterThan(1);
     r.assertModified(total.get());
   }
@@ -130,29 +129,26 @@ final class FactRows {
       r.seed(1);
       await(outbox.put(r.key, counter(2), Expect.anything()));
       r.assertReplaced(2);
-      r.together(
-          i -> {
-            CompletableFuture<?> first =
-                outbox.put(r.key("first" + i), counter(1), Expect.anything());
-            await(outbox.put(r.key(i), counter(2), Expect.absent()));
-            await(first);
-            assertThat(value(r.stored(r.key(i)))).isEqualTo(2);
-          });
+      r.together(i -> {
+        CompletableFuture<?> first = outbox.put(r.key("first" + i), counter(1), Expect.anything());
+        await(outbox.put(r.key(i), counter(2), Expect.absent()));
+        await(first);
+        assertThat(value(r.stored(r.key(i)))).isEqualTo(2);
+      });
       assertThat(outbox.problems()).isEmpty();
     }
   }
 
   static void cluster(Run r) throws Exception {
     Cluster cluster = r.store.cluster();
-    r.together(
-        i -> {
-          assertThat(await(cluster.localStatus()).nodes()).isNotEmpty();
-          assertThat(await(cluster.whoAmI()).name()).contains("/client/");
-          assertThat(await(cluster.tenants()).size()).isZero();
-          assertThat(await(cluster.compact(1))).isOne();
-          await(cluster.reportBackup());
-          until(() -> await(r.store.connectionStatus()).isConnected());
-        });
+    r.together(i -> {
+      assertThat(await(cluster.localStatus()).nodes()).isNotEmpty();
+      assertThat(await(cluster.whoAmI()).name()).contains("/client/");
+      assertThat(await(cluster.tenants()).size()).isZero();
+      assertThat(await(cluster.compact(1))).isOne();
+      await(cluster.reportBackup());
+      until(() -> await(r.store.connectionStatus()).isConnected());
+    });
     int level = await(cluster.status()).featureLevel();
     assertThat(await(cluster.raiseFeatureLevel(level))).isEqualTo(level);
     assertThat(await(cluster.compareStates()).nodes()).hasSize(Nodes.COUNT);
@@ -162,16 +158,13 @@ final class FactRows {
   static void membership(Run r) throws Exception {
     Cluster cluster = r.store.cluster();
     NodeStatus node = await(r.witness.cluster().status()).nodes().get(0);
-    r.together(
-        i -> {
-          assertThat(
-                  await(
-                          cluster.addNode(
-                              new ClusterNode(node.id(), node.client(), node.peer(), false)))
-                      .done())
-              .isTrue();
-          assertThat(await(cluster.promoteNode(node.id())).done()).isTrue();
-        });
+    r.together(i -> {
+      assertThat(
+              await(cluster.addNode(new ClusterNode(node.id(), node.client(), node.peer(), false)))
+                  .done())
+          .isTrue();
+      assertThat(await(cluster.promoteNode(node.id())).done()).isTrue();
+    });
     assertThatThrownBy(() -> await(cluster.removeNode("gone")))
         .hasMessageContaining("gone is not in the cluster");
     String leader = await(r.witness.facts().get(r.key)).info().leader();

@@ -139,12 +139,11 @@ final class Fault {
     heal.run();
     over.complete(true);
     Run.awaitStep(runs(), run -> run.ended);
-    cells.forEach(
-        (run, cell) -> {
-          if (!cell.arrived.isDone()) {
-            run.violations.add(run.row.getName() + " did not reach " + cell.target);
-          }
-        });
+    cells.forEach((run, cell) -> {
+      if (!cell.arrived.isDone()) {
+        run.violations.add(run.row.getName() + " did not reach " + cell.target);
+      }
+    });
     return runs();
   }
 

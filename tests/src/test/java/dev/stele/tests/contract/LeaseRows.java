@@ -91,13 +91,12 @@ final class LeaseRows {
     lock.lockInterruptibly();
     verifyAndUnlock(r, lock);
     r.assertReplaced(
-        r.together(
-            i -> {
-              try (FencedLock.Hold hold = lock.hold()) {
-                assertThat(hold.token()).isEqualTo(hold.lease().token());
-                await(hold.facts().put(r.key, counter(value(r.stored(r.key)) + 1)));
-              }
-            }));
+        r.together(i -> {
+          try (FencedLock.Hold hold = lock.hold()) {
+            assertThat(hold.token()).isEqualTo(hold.lease().token());
+            await(hold.facts().put(r.key, counter(value(r.stored(r.key)) + 1)));
+          }
+        }));
   }
 
   private static void verifyAndUnlock(Run r, FencedLock lock) throws InterruptedException {
@@ -128,13 +127,12 @@ final class LeaseRows {
     semaphore.tryAcquire(30, TimeUnit.SECONDS).orElseThrow().close();
     semaphore.acquireUninterruptibly().close();
     r.assertReplaced(
-        r.together(
-            i -> {
-              try (FencedSemaphore.Permit permit = semaphore.acquire()) {
-                assertThat(permit.token()).isEqualTo(permit.lease().token());
-                await(permit.facts().put(r.key, counter(value(r.stored(r.key)) + 1)));
-              }
-            }));
+        r.together(i -> {
+          try (FencedSemaphore.Permit permit = semaphore.acquire()) {
+            assertThat(permit.token()).isEqualTo(permit.lease().token());
+            await(permit.facts().put(r.key, counter(value(r.stored(r.key)) + 1)));
+          }
+        }));
   }
 
   static void claimByReference(Run r) throws Exception {

@@ -50,11 +50,10 @@ final class MemberRows {
 
   static void keepRegistered(Run r) throws Exception {
     try (KeptMember member = r.store.members().keepRegistered(registration(r, "a"))) {
-      r.started(
-          () ->
-              "trouble="
-                  + member.problems().stream().findAny()
-                  + member.registered().handle((it, failure) -> failure).getNow(null));
+      r.started(() ->
+          "trouble="
+              + member.problems().stream().findAny()
+              + member.registered().handle((it, failure) -> failure).getNow(null));
       AtomicLong heard = new AtomicLong();
       member.addListener(incarnation -> heard.set(incarnation.number()));
       until(() -> member.current().isPresent());
@@ -62,12 +61,11 @@ final class MemberRows {
       r.together(i -> member.report(Member.Health.DEGRADED));
       member.report(Map.of("cpu", 1L));
       member.setEndpoints(registration(r, "b").endpoints());
-      until(
-          () ->
-              await(
-                  member
-                      .registered()
-                      .handle((it, failure) -> it != null && it.number() == heard.get())));
+      until(() ->
+          await(
+              member
+                  .registered()
+                  .handle((it, failure) -> it != null && it.number() == heard.get())));
       assertThat(await(r.witness.services().resolve(r.name))).containsOnlyKeys("b");
       assertThat(stored(r).health()).isEqualTo(Member.Health.DEGRADED);
       assertThat(stored(r).capacity()).containsEntry("cpu", 1L);

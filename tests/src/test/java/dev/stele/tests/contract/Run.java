@@ -166,11 +166,10 @@ final class Run {
     try {
       for (int i = 0; i < column.threads(); i++) {
         tasks.add(
-            new FutureTask<>(
-                () -> {
-                  task.run(start.await());
-                  return 0;
-                }));
+            new FutureTask<>(() -> {
+              task.run(start.await());
+              return 0;
+            }));
         new Thread(tasks.get(i), thread.getName() + "-" + i).start();
       }
       for (FutureTask<Integer> started : tasks) {
@@ -227,13 +226,12 @@ final class Run {
                     .toArray(CompletableFuture<?>[]::new))
             .get(2, TimeUnit.MINUTES);
       } catch (TimeoutException e) {
-        left.forEach(
-            run ->
-                run.fail(
-                    "stuck at "
-                        + lines(run.thread.getStackTrace())
-                        + " with status "
-                        + run.status.get()));
+        left.forEach(run ->
+            run.fail(
+                "stuck at "
+                    + lines(run.thread.getStackTrace())
+                    + " with status "
+                    + run.status.get()));
       }
       left.removeIf(run -> run.ended.isDone() || step.apply(run).isDone());
     }

@@ -109,17 +109,16 @@ public final class FailoverController implements WatchListener, AutoCloseable {
   public synchronized void onBatch(WatchBatch batch) {
     batch
         .events()
-        .forEach(
-            event ->
-                event
-                    .fact()
-                    .ifPresentOrElse(
-                        this::note,
-                        () -> {
-                          members.remove(event.key().text());
-                          claims.remove(event.key().text());
-                          decisions.remove(event.key().text());
-                        }));
+        .forEach(event ->
+            event
+                .fact()
+                .ifPresentOrElse(
+                    this::note,
+                    () -> {
+                      members.remove(event.key().text());
+                      claims.remove(event.key().text());
+                      decisions.remove(event.key().text());
+                    }));
     if (!batch.partial()) {
       work();
     }

@@ -137,12 +137,11 @@ final class FailoverControllerTest {
   private void awaitDecision(String to, State state) {
     await()
         .atMost(Duration.ofSeconds(30))
-        .untilAsserted(
-            () -> {
-              assertThat(fact(DECISION)).isPresent();
-              assertThat(body(DECISION).to()).isEqualTo(to);
-              assertThat(body(DECISION).state()).isEqualTo(state);
-            });
+        .untilAsserted(() -> {
+          assertThat(fact(DECISION)).isPresent();
+          assertThat(body(DECISION).to()).isEqualTo(to);
+          assertThat(body(DECISION).state()).isEqualTo(state);
+        });
   }
 
   private List<State> course() {

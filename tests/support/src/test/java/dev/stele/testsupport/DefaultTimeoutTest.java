@@ -17,10 +17,8 @@ final class DefaultTimeoutTest {
     List<Duration> timeouts = new ArrayList<>();
     await()
         .pollInSameThread()
-        .conditionEvaluationListener(
-            it ->
-                timeouts.add(
-                    Duration.ofMillis(it.getElapsedTimeInMS() + it.getRemainingTimeInMS())))
+        .conditionEvaluationListener(it ->
+            timeouts.add(Duration.ofMillis(it.getElapsedTimeInMS() + it.getRemainingTimeInMS())))
         .until(() -> true);
     assertThat(timeouts).containsExactly(Duration.ofSeconds(30));
   }

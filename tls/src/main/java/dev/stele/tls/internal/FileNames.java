@@ -86,13 +86,12 @@ public final class FileNames {
    */
   public static Optional<String> nativeProblem(Path directory, int below) {
     return problem(directory)
-        .or(
-            () ->
-                nativeProblem(
-                    directory.toAbsolutePath().toString(),
-                    below,
-                    System.getProperty("os.name"),
-                    System.getProperty("sun.jnu.encoding", "UTF-8")));
+        .or(() ->
+            nativeProblem(
+                directory.toAbsolutePath().toString(),
+                below,
+                System.getProperty("os.name"),
+                System.getProperty("sun.jnu.encoding", "UTF-8")));
   }
 
   static Optional<String> nativeProblem(String path, int below, String system, String encoding) {

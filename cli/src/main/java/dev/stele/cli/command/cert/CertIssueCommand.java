@@ -55,14 +55,13 @@ abstract class CertIssueCommand extends CertSubcommand {
         existing(name).filter(old -> old.getNotAfter().toInstant().isAfter(now));
     write(name, made.certificate(), made.key(), replace);
     warnings.print(terminal());
-    replaced.ifPresent(
-        old ->
-            note(
-                "the previous certificate stays valid until "
-                    + old.getNotAfter().toInstant()
-                    + "; if its key has leaked, install the new one, then run: stele auth deny "
-                    + Permissions.PUBLIC_KEY
-                    + CertificateName.keyFingerprint(old)));
+    replaced.ifPresent(old ->
+        note(
+            "the previous certificate stays valid until "
+                + old.getNotAfter().toInstant()
+                + "; if its key has leaked, install the new one, then run: stele auth deny "
+                + Permissions.PUBLIC_KEY
+                + CertificateName.keyFingerprint(old)));
   }
 
   /** Makes the certificate. */

@@ -94,9 +94,8 @@ public final class ClaimPoolCommand extends StoreCommand {
     Optional<Fact<Pool>> stored = await(client.facts().get(key)).fact();
     if (onLoss == null && maxOwned == null && maxOwnedPerOwner == null && wanted.isEmpty()) {
       show(
-          stored.orElseThrow(
-              () ->
-                  new CliException(Reason.NOT_FOUND, "pool/" + name + " does not exist", "pool")));
+          stored.orElseThrow(() ->
+              new CliException(Reason.NOT_FOUND, "pool/" + name + " does not exist", "pool")));
       return ExitCode.OK;
     }
     Pool pool = changed(stored.map(Fact::body).orElseGet(Pool::listed), wanted);

@@ -75,11 +75,8 @@ public final class StatusCommand extends StoreCommand {
       // All at once, so that nodes that are down share one timeout.
       List<CompletableFuture<Optional<ClusterStatus>>> responses =
           clients.stream()
-              .map(
-                  node ->
-                      node.cluster()
-                          .status()
-                          .handle((status, failure) -> Optional.ofNullable(status)))
+              .map(node ->
+                  node.cluster().status().handle((status, failure) -> Optional.ofNullable(status)))
               .toList();
       return responses.stream()
           .flatMap(response -> response.join().stream())
@@ -105,12 +102,11 @@ public final class StatusCommand extends StoreCommand {
     if (!status.relays().isEmpty()) {
       ArrayNode relays = document.putArray("relays");
       addNodes(relays, status.relays());
-      relays.forEach(
-          relay ->
-              ((ObjectNode) relay)
-                  .put("role", "RELAY")
-                  .put("endpoint", relay.path("client").asText())
-                  .remove("peer"));
+      relays.forEach(relay ->
+          ((ObjectNode) relay)
+              .put("role", "RELAY")
+              .put("endpoint", relay.path("client").asText())
+              .remove("peer"));
     }
     return context() == null ? document : document.put("context", context());
   }
@@ -216,9 +212,8 @@ public final class StatusCommand extends StoreCommand {
     Map<String, String> lines = new TreeMap<>();
     for (NodeStatus node : status.nodes()) {
       listeners(node)
-          .forEach(
-              (name, address) ->
-                  lines.merge(name, node.id() + " " + address, (some, next) -> some + ", " + next));
+          .forEach((name, address) ->
+              lines.merge(name, node.id() + " " + address, (some, next) -> some + ", " + next));
     }
     lines.forEach((name, addresses) -> print(name + " listeners: " + addresses));
   }
@@ -232,9 +227,8 @@ public final class StatusCommand extends StoreCommand {
     for (NodeStatus node :
         Stream.concat(status.nodes().stream(), status.relays().stream()).toList()) {
       node.alarms()
-          .forEach(
-              alarm ->
-                  print("alarm %s at %s: %s".formatted(alarm.name(), node.id(), alarm.detail())));
+          .forEach(alarm ->
+              print("alarm %s at %s: %s".formatted(alarm.name(), node.id(), alarm.detail())));
     }
   }
 

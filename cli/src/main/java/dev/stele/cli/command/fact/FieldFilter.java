@@ -59,12 +59,11 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
         .filter(it -> it.equalsIgnoreCase(name) || it.equalsIgnoreCase(prefix + name))
         .findFirst()
         .map(it -> new FieldFilter(field.getJsonName(), it, isNegated))
-        .orElseThrow(
-            () ->
-                CliException.badInput(
-                    "--where",
-                    "the field %s of kind %s cannot be '%s'; its values are %s"
-                        .formatted(path, kind, wanted, String.join(", ", values))));
+        .orElseThrow(() ->
+            CliException.badInput(
+                "--where",
+                "the field %s of kind %s cannot be '%s'; its values are %s"
+                    .formatted(path, kind, wanted, String.join(", ", values))));
   }
 
   boolean hasField(Document value) {

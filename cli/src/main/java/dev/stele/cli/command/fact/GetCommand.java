@@ -85,16 +85,15 @@ public final class GetCommand extends StoreCommand {
     ResponseInfo info = got.info();
     Fact<byte[]> fact =
         got.fact()
-            .orElseThrow(
-                () ->
-                    new CliException(
-                        Reason.NOT_FOUND,
-                        Printable.key(key)
-                            + " does not exist at "
-                            + (mode instanceof ReadMode.At at
-                                ? "revision " + at.revision()
-                                : place(info)),
-                        "key"));
+            .orElseThrow(() ->
+                new CliException(
+                    Reason.NOT_FOUND,
+                    Printable.key(key)
+                        + " does not exist at "
+                        + (mode instanceof ReadMode.At at
+                            ? "revision " + at.revision()
+                            : place(info)),
+                    "key"));
     if (raw || value) {
       byte[] bytes = raw ? fact.body() : FactValues.of(fact);
       FactValues.text(bytes)

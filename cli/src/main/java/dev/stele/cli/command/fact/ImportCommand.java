@@ -75,13 +75,12 @@ public final class ImportCommand extends StoreCommand {
   private static List<Operation> permissions(ImportPlan plan) throws Exception {
     List<Operation> puts = new ArrayList<>();
     if (plan.actions().keySet().stream().anyMatch(key -> key.startsWith(PermissionEdits.PREFIX))) {
-      plan.forEach(
-          line -> {
-            if (line.key().startsWith(PermissionEdits.PREFIX) && !line.leased()) {
-              WriteBatches.Write write = plan.put(line);
-              puts.add(Operation.put(write.key(), Objects.requireNonNull(write.body())));
-            }
-          });
+      plan.forEach(line -> {
+        if (line.key().startsWith(PermissionEdits.PREFIX) && !line.leased()) {
+          WriteBatches.Write write = plan.put(line);
+          puts.add(Operation.put(write.key(), Objects.requireNonNull(write.body())));
+        }
+      });
     }
     return puts;
   }
@@ -109,17 +108,16 @@ public final class ImportCommand extends StoreCommand {
         .forEach(each -> phases.add(phase(each.getKey())));
     try {
       for (int phase : phases) {
-        plan.forEach(
-            line -> {
-              long before = batches.written();
-              if (phase(line.key()) == phase
-                  && plan.actions().getOrDefault(line.key(), Action.SKIP).writes()) {
-                batches.add(plan.put(line));
-              }
-              if (batches.written() > before) {
-                progress.show("imported %,d of %,d facts", batches.written(), total);
-              }
-            });
+        plan.forEach(line -> {
+          long before = batches.written();
+          if (phase(line.key()) == phase
+              && plan.actions().getOrDefault(line.key(), Action.SKIP).writes()) {
+            batches.add(plan.put(line));
+          }
+          if (batches.written() > before) {
+            progress.show("imported %,d of %,d facts", batches.written(), total);
+          }
+        });
         batches.flush();
       }
     } catch (CliException | SteleException failure) {
@@ -169,12 +167,8 @@ public final class ImportCommand extends StoreCommand {
       ArrayNode changes = document.putArray("changes");
       plan.actions().entrySet().stream()
           .filter(each -> each.getValue() != Action.UNCHANGED)
-          .forEach(
-              each ->
-                  changes
-                      .addObject()
-                      .put("key", each.getKey())
-                      .put("action", name(each.getValue())));
+          .forEach(each ->
+              changes.addObject().put("key", each.getKey()).put("action", name(each.getValue())));
     }
     return document;
   }

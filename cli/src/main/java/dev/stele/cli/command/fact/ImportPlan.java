@@ -101,15 +101,14 @@ final class ImportPlan {
     WriteCheck checks = new WriteCheck(client);
     newPolicies.forEach(checks::expect);
     Deque<Read> reads = new ArrayDeque<>();
-    forEach(
-        line -> {
-          if (!line.leased()) {
-            reads.add(read(put(line)));
-          }
-          if (reads.size() == READS_IN_FLIGHT) {
-            compare(reads.remove(), checks, progress);
-          }
-        });
+    forEach(line -> {
+      if (!line.leased()) {
+        reads.add(read(put(line)));
+      }
+      if (reads.size() == READS_IN_FLIGHT) {
+        compare(reads.remove(), checks, progress);
+      }
+    });
     while (!reads.isEmpty()) {
       compare(reads.remove(), checks, progress);
     }
@@ -170,14 +169,10 @@ final class ImportPlan {
     }
     stored
         .lease()
-        .ifPresent(
-            lease ->
-                warnings.accept(
-                    Printable.of(
-                        "the import unbinds "
-                            + put.key().text()
-                            + " from the lease "
-                            + lease.name())));
+        .ifPresent(lease ->
+            warnings.accept(
+                Printable.of(
+                    "the import unbinds " + put.key().text() + " from the lease " + lease.name())));
     return Action.UPDATE;
   }
 

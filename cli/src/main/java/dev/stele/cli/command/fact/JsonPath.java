@@ -34,12 +34,11 @@ record JsonPath(String path, String name, JsonNode node) {
       throw wrong("expected an object");
     }
     node.fieldNames()
-        .forEachRemaining(
-            field -> {
-              if (!known.contains(field)) {
-                throw at(field).wrong("unknown field; expected " + listed(known));
-              }
-            });
+        .forEachRemaining(field -> {
+          if (!known.contains(field)) {
+            throw at(field).wrong("unknown field; expected " + listed(known));
+          }
+        });
   }
 
   Optional<JsonPath> optional(String field) {

@@ -72,12 +72,10 @@ public final class PatchCommand extends StoreCommand {
     JsonNode old =
         FactValues.json(value)
             .filter(JsonNode::isObject)
-            .orElseThrow(
-                () ->
-                    CliException.badInput("KEY", "the value of " + key + " is not a JSON object")
-                        .withAdvice(
-                            "Nothing was changed. Try: "
-                                + commandLine("edit", KeyText.shown(stored))));
+            .orElseThrow(() ->
+                CliException.badInput("KEY", "the value of " + key + " is not a JSON object")
+                    .withAdvice(
+                        "Nothing was changed. Try: " + commandLine("edit", KeyText.shown(stored))));
     JsonNode merged =
         merge(old.deepCopy(), FactValues.isMessage(stored) ? withPrintedNames() : patch);
     if (merged.equals(old)) {

@@ -85,13 +85,12 @@ final class Quotas {
     Set<Account> growing = new LinkedHashSet<>();
     for (Difference write : writes) {
       growth(write)
-          .forEach(
-              (account, amount) -> {
-                net.merge(account, amount, Long::sum);
-                if (amount > 0) {
-                  growing.add(account);
-                }
-              });
+          .forEach((account, amount) -> {
+            net.merge(account, amount, Long::sum);
+            if (amount > 0) {
+              growing.add(account);
+            }
+          });
     }
     growing.forEach(
         account -> usage(account).ifPresent(usage -> require(account, usage, net.get(account))));
@@ -182,15 +181,14 @@ final class Quotas {
         };
     for (Difference put : puts) {
       growth(put)
-          .forEach(
-              (account, amount) -> {
-                Deque<Difference> deletes = freeing.getOrDefault(account, new ArrayDeque<>(0));
-                while (amount > 0
-                    && !deletes.isEmpty()
-                    && grown.getOrDefault(account, 0L) + amount > free(account, assumesFull)) {
-                  append.accept(deletes.remove());
-                }
-              });
+          .forEach((account, amount) -> {
+            Deque<Difference> deletes = freeing.getOrDefault(account, new ArrayDeque<>(0));
+            while (amount > 0
+                && !deletes.isEmpty()
+                && grown.getOrDefault(account, 0L) + amount > free(account, assumesFull)) {
+              append.accept(deletes.remove());
+            }
+          });
       append.accept(put);
     }
     ordered.addAll(writes);

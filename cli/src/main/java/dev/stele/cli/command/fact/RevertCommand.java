@@ -171,14 +171,13 @@ public final class RevertCommand extends DifferenceCommand {
           .map(Step::key)
           .filter(scope::splitsSegment)
           .findFirst()
-          .ifPresent(
-              key ->
-                  warnings.add(
-                      "the prefix "
-                          + prefix
-                          + " also covers "
-                          + scope.visible(key)
-                          + ": end it with /, or add --exact for one key"));
+          .ifPresent(key ->
+              warnings.add(
+                  "the prefix "
+                      + prefix
+                      + " also covers "
+                      + scope.visible(key)
+                      + ": end it with /, or add --exact for one key"));
     }
   }
 

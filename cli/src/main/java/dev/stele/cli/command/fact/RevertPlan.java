@@ -123,9 +123,8 @@ final class RevertPlan {
     phases.replaceAll((phase, writes) -> quotas.order(writes, false));
     quotas
         .unreadable()
-        .forEach(
-            what ->
-                terminal.note("a quota was not checked, because this caller may not read " + what));
+        .forEach(what ->
+            terminal.note("a quota was not checked, because this caller may not read " + what));
   }
 
   private List<Difference> all() {

@@ -68,15 +68,14 @@ final class RevertVerifier implements AutoCloseable {
       RevertPlan plan, Map<FactKey<byte[]>, String> failures, Predicate<FactKey<?>> isWritten) {
     return plan.steps().stream()
         .filter(step -> !isWritten.test(step.key()))
-        .map(
-            step ->
-                step.action() == Action.SKIP
-                    ? step
-                    : new Step(
-                        step.key(),
-                        Action.SKIP,
-                        failures.getOrDefault(step.key(), "the revert stopped"),
-                        false))
+        .map(step ->
+            step.action() == Action.SKIP
+                ? step
+                : new Step(
+                    step.key(),
+                    Action.SKIP,
+                    failures.getOrDefault(step.key(), "the revert stopped"),
+                    false))
         .toList();
   }
 

@@ -313,19 +313,18 @@ public final class TxnCommand extends StoreCommand {
       byte[] wanted = ((Compare.Body) compare.target()).bytes();
       return facts
           .get(Keys.raw(compare.key().text()))
-          .thenApply(
-              got -> {
-                Optional<Fact<byte[]>> fact = got.fact();
-                boolean same =
-                    fact.isPresent()
-                        && BodyFormat.isSame(
-                            BodyFormat.kindOf(compare.key().text()), fact.get().body(), wanted);
-                fact.ifPresent(found -> warnIfOnlyQuotesDiffer(found, wanted));
-                long revision = fact.map(Fact::modRevision).orElse(0L);
-                return new BodyCheck(
-                    same == (compare.relation() == Relation.EQUAL),
-                    Compare.modRevision(compare.key(), Relation.EQUAL, revision));
-              });
+          .thenApply(got -> {
+            Optional<Fact<byte[]>> fact = got.fact();
+            boolean same =
+                fact.isPresent()
+                    && BodyFormat.isSame(
+                        BodyFormat.kindOf(compare.key().text()), fact.get().body(), wanted);
+            fact.ifPresent(found -> warnIfOnlyQuotesDiffer(found, wanted));
+            long revision = fact.map(Fact::modRevision).orElse(0L);
+            return new BodyCheck(
+                same == (compare.relation() == Relation.EQUAL),
+                Compare.modRevision(compare.key(), Relation.EQUAL, revision));
+          });
     }
 
     /** After 'put KEY hello', the body "hello" looks equal, but has quotes. */
@@ -353,17 +352,16 @@ public final class TxnCommand extends StoreCommand {
       List<Compare> all = new ArrayList<>(others);
       seen.forEach(body -> all.add(body.unchanged()));
       return commit(all, txn.then(), List.of())
-          .thenCompose(
-              result -> {
-                if (result.succeeded()) {
-                  return CompletableFuture.completedFuture(Optional.of(result));
-                }
-                // If one of the others does not hold, the bodies don't matter.
-                return others.isEmpty()
-                    ? CompletableFuture.completedFuture(Optional.empty())
-                    : commit(others, List.of(), txn.orElse())
-                        .thenApply(last -> last.succeeded() ? Optional.empty() : Optional.of(last));
-              });
+          .thenCompose(result -> {
+            if (result.succeeded()) {
+              return CompletableFuture.completedFuture(Optional.of(result));
+            }
+            // If one of the others does not hold, the bodies don't matter.
+            return others.isEmpty()
+                ? CompletableFuture.completedFuture(Optional.empty())
+                : commit(others, List.of(), txn.orElse())
+                    .thenApply(last -> last.succeeded() ? Optional.empty() : Optional.of(last));
+          });
     }
 
     /** The else branch ran because its condition held. */

@@ -79,15 +79,14 @@ final class WatchPrinter implements WatchListener {
   void follow(Watch watch) {
     watch
         .closed()
-        .whenComplete(
-            (nothing, failure) -> {
-              begun.complete(null);
-              if (failure == null) {
-                done.complete(null);
-              } else {
-                done.completeExceptionally(failure);
-              }
-            });
+        .whenComplete((nothing, failure) -> {
+          begun.complete(null);
+          if (failure == null) {
+            done.complete(null);
+          } else {
+            done.completeExceptionally(failure);
+          }
+        });
   }
 
   /** Completes when a node has established the watch, or the watch has ended. */

@@ -193,10 +193,8 @@ final class WriteBatches {
     for (Write write : batch) {
       write
           .ifRevision()
-          .ifPresent(
-              revision ->
-                  conditions.add(
-                      Compare.modRevision(write.key(), Compare.Relation.EQUAL, revision)));
+          .ifPresent(revision ->
+              conditions.add(Compare.modRevision(write.key(), Compare.Relation.EQUAL, revision)));
       byte[] body = write.body();
       operations.add(
           body == null ? Operation.delete(write.key()) : Operation.put(write.key(), body));

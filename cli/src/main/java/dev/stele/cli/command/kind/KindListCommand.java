@@ -98,9 +98,8 @@ public final class KindListCommand extends StoreCommand {
             .put("maxFacts", policy.maxFacts());
     policy
         .budget()
-        .ifPresent(
-            budget ->
-                node.put("writesPerSecond", budget.perSecond()).put("writeBurst", budget.burst()));
+        .ifPresent(budget ->
+            node.put("writesPerSecond", budget.perSecond()).put("writeBurst", budget.burst()));
     if (!policy.jsonSchema().isEmpty()) {
       node.put("jsonSchema", policy.jsonSchema());
     }

@@ -30,10 +30,8 @@ public final class MemberShowCommand extends StoreCommand {
     Fact<Member> fact =
         await(client.facts().get(Keys.member(name)))
             .fact()
-            .orElseThrow(
-                () ->
-                    new CliException(
-                        Reason.NOT_FOUND, "member/" + name + " does not exist", "name"));
+            .orElseThrow(() ->
+                new CliException(Reason.NOT_FOUND, "member/" + name + " does not exist", "name"));
     if (isJson()) {
       print(MemberView.json(new MemberInfo(name, fact.body(), fact.modRevision(), fact.lease())));
       return ExitCode.OK;

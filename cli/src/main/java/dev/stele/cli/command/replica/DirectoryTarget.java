@@ -144,15 +144,14 @@ public final class DirectoryTarget implements ReplicaOutput {
     for (Fact<byte[]> fact : view) {
       Path file = file(fact);
       boolean isFree = files.add(name(file));
-      attempt(
-          () -> {
-            if (!isFree) {
-              throw new CaseCollision(
-                  "%s ignores case, so %s would overwrite the file of another key"
-                      .formatted(folder, fact.key().text()));
-            }
-            put(file, fact);
-          });
+      attempt(() -> {
+        if (!isFree) {
+          throw new CaseCollision(
+              "%s ignores case, so %s would overwrite the file of another key"
+                  .formatted(folder, fact.key().text()));
+        }
+        put(file, fact);
+      });
     }
     taken.clear();
     taken.addAll(ignoresCase ? files : Set.of());

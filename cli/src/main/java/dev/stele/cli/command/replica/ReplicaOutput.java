@@ -194,11 +194,10 @@ interface ReplicaOutput {
               .put("source", written.source().name());
       status
           .refused()
-          .ifPresent(
-              refused ->
-                  node.putObject("refused")
-                      .put("revision", refused.revision())
-                      .put("reason", refused.reason()));
+          .ifPresent(refused ->
+              node.putObject("refused")
+                  .put("revision", refused.revision())
+                  .put("reason", refused.reason()));
       status.trouble().ifPresent(trouble -> node.put("trouble", trouble));
       if (SnapshotCatalogue.failures() > 0) {
         node.put("placeFailures", SnapshotCatalogue.failures());

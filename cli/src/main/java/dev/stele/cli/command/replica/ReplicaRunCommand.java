@@ -186,18 +186,17 @@ public final class ReplicaRunCommand extends StoreCommand {
       if (place != null) {
         draft.place(place);
       }
-      return ShutdownHook.run(
-          () -> {
-            startedNanos = System.nanoTime();
-            // Also closed here, because the process may exit as soon as this returns.
-            try (held;
-                Replica replica = draft.start()) {
-              if (once && from == null && cache == null) {
-                awaitTheStore(replica, new TlsCheck(client));
-              }
-              return follow(replica, output);
-            }
-          });
+      return ShutdownHook.run(() -> {
+        startedNanos = System.nanoTime();
+        // Also closed here, because the process may exit as soon as this returns.
+        try (held;
+            Replica replica = draft.start()) {
+          if (once && from == null && cache == null) {
+            awaitTheStore(replica, new TlsCheck(client));
+          }
+          return follow(replica, output);
+        }
+      });
     }
   }
 

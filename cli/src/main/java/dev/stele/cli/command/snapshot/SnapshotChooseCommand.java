@@ -74,12 +74,11 @@ public final class SnapshotChooseCommand extends OutputCommand {
       }
       candidates.stream()
           .filter(it -> it.alarm().isEmpty())
-          .forEach(
-              it ->
-                  terminal()
-                      .note(
-                          "warning: %s does not record its node's alarms. Recover it again with this release"
-                              .formatted(it.name())));
+          .forEach(it ->
+              terminal()
+                  .note(
+                      "warning: %s does not record its node's alarms. Recover it again with this release"
+                          .formatted(it.name())));
       ObjectNode chosen =
           SnapshotJson.of(best.header()).put("file", best.name()).put("proven", doubts.isEmpty());
       doubts.forEach(chosen.putArray("doubts")::add);

@@ -29,14 +29,13 @@ public final class SnapshotCommand {
   static void reportAge(Saved saved, Terminal terminal) {
     saved
         .age()
-        .ifPresent(
-            age ->
-                terminal.note(
-                    isKnown(age)
-                        ? "warning: no quorum confirmed this copy. Its age is at most "
-                            + Durations.show(age)
-                            + ", and later writes are missing"
-                        : "warning: the age of this copy is unknown, because the server has not reached a leader since it started. A node then lacks acknowledged writes that are only in its log: stop it, and run 'stele snapshot recover'"));
+        .ifPresent(age ->
+            terminal.note(
+                isKnown(age)
+                    ? "warning: no quorum confirmed this copy. Its age is at most "
+                        + Durations.show(age)
+                        + ", and later writes are missing"
+                    : "warning: the age of this copy is unknown, because the server has not reached a leader since it started. A node then lacks acknowledged writes that are only in its log: stop it, and run 'stele snapshot recover'"));
   }
 
   /** A server reports a century for an unknown age. */

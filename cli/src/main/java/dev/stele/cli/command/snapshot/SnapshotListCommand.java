@@ -51,12 +51,9 @@ public final class SnapshotListCommand extends OutputCommand {
     try {
       latest = opened.latest();
       problem =
-          latest.flatMap(
-              named ->
-                  (published.contains(named)
-                          ? damage(opened, named)
-                          : Optional.of("does not exist"))
-                      .map(why -> "the pointer 'latest' names " + named.name() + ", which " + why));
+          latest.flatMap(named ->
+              (published.contains(named) ? damage(opened, named) : Optional.of("does not exist"))
+                  .map(why -> "the pointer 'latest' names " + named.name() + ", which " + why));
     } catch (IOException e) {
       problem = Optional.of(PublisherEvents.message(e));
     }

@@ -281,11 +281,10 @@ public final class SnapshotRestoreCommand extends OutputCommand {
     voterIds(node).forEach(document.putArray("voters")::add);
     restored
         .authMode()
-        .ifPresent(
-            mode ->
-                document
-                    .put("permissions", restored.meta().usage().facts(KindNames.AUTH))
-                    .put("authMode", mode));
+        .ifPresent(mode ->
+            document
+                .put("permissions", restored.meta().usage().facts(KindNames.AUTH))
+                .put("authMode", mode));
     return Json.write(document);
   }
 

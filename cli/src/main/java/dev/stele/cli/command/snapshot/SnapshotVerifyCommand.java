@@ -69,20 +69,19 @@ public final class SnapshotVerifyCommand extends OutputCommand {
   private void print(Verification verified) {
     verified
         .header()
-        .ifPresent(
-            header -> {
-              terminal()
-                  .out()
-                  .printf(
-                      Locale.ROOT,
-                      "cluster %s, epoch %d, revision %d, taken at %s%n",
-                      header.clusterId(),
-                      header.epoch(),
-                      header.revision(),
-                      header.takenAt());
-              header.recovery().ifPresent(log -> print(log, header.revision()));
-              print(contents(header, verified));
-            });
+        .ifPresent(header -> {
+          terminal()
+              .out()
+              .printf(
+                  Locale.ROOT,
+                  "cluster %s, epoch %d, revision %d, taken at %s%n",
+                  header.clusterId(),
+                  header.epoch(),
+                  header.revision(),
+                  header.takenAt());
+          header.recovery().ifPresent(log -> print(log, header.revision()));
+          print(contents(header, verified));
+        });
     for (Damage damage : verified.damages()) {
       print(damage.problem() + ": " + damage.message());
     }

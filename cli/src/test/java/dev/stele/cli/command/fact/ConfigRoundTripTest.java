@@ -69,11 +69,10 @@ final class ConfigRoundTripTest {
                 Arbitraries.of("contract", "docs/welcome", "invoice1", "ab".repeat(32)),
                 Arbitraries.strings().alpha().numeric().withChars("/-_").ofMaxLength(11)),
             Arbitraries.of("", "ab".repeat(32), "A".repeat(43) + "="))
-        .as(
-            (type, name, digest) -> {
-              ObjectNode file = Json.object().put("contentType", type).put("document", name);
-              return digest.isEmpty() ? file : file.put("sha256", digest);
-            });
+        .as((type, name, digest) -> {
+          ObjectNode file = Json.object().put("contentType", type).put("document", name);
+          return digest.isEmpty() ? file : file.put("sha256", digest);
+        });
   }
 
   @Example

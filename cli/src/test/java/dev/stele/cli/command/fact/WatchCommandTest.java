@@ -71,13 +71,12 @@ final class WatchCommandTest {
 
   @Test
   void eventsAsJsonHaveALineEachWithStableFields() {
-    cli.store.watch(
-        listener -> {
-          live(listener);
-          listener.onBatch(batch(1L << 55, put(1L << 55, "desired/a", THREE)));
-          listener.onProgress(new WatchProgress((1L << 55) + 3, true, "n1"));
-          listener.onBatch(batch((1L << 55) + 4, delete((1L << 55) + 4, "desired/a", THREE)));
-        });
+    cli.store.watch(listener -> {
+      live(listener);
+      listener.onBatch(batch(1L << 55, put(1L << 55, "desired/a", THREE)));
+      listener.onProgress(new WatchProgress((1L << 55) + 3, true, "n1"));
+      listener.onBatch(batch((1L << 55) + 4, delete((1L << 55) + 4, "desired/a", THREE)));
+    });
     assertThat(cli.run("watch", "desired/", "--count", "2", "--prev", "-o", "json"))
         .isEqualTo(
             new Result(
@@ -92,12 +91,10 @@ final class WatchCommandTest {
 
   @Test
   void textOutputHasEventRowsAndSeparateStateMessages() {
-    cli.store.watch(
-        listener -> {
-          live(listener);
-          listener.onBatch(
-              batch(12, put(12, "desired/a", FIVE), delete(12, "desired/\u001bb", THREE)));
-        });
+    cli.store.watch(listener -> {
+      live(listener);
+      listener.onBatch(batch(12, put(12, "desired/a", FIVE), delete(12, "desired/\u001bb", THREE)));
+    });
     assertThat(cli.run("watch", "--count", "2"))
         .isEqualTo(
             new Result(
@@ -124,12 +121,11 @@ final class WatchCommandTest {
             Optional.of(first),
             alice);
     for (int i = 0; i < 2; i++) {
-      cli.store.watch(
-          listener -> {
-            live(listener);
-            listener.onInitial(new WatchInitial(11, List.of(first), true, true, "n1"));
-            listener.onBatch(batch(12, gone));
-          });
+      cli.store.watch(listener -> {
+        live(listener);
+        listener.onInitial(new WatchInitial(11, List.of(first), true, true, "n1"));
+        listener.onBatch(batch(12, gone));
+      });
     }
     assertThat(cli.run("watch", "--initial", "--prev", "--count", "2").out())
         .isEqualTo(
@@ -145,16 +141,15 @@ final class WatchCommandTest {
 
   @Test
   void initialStateIsBufferedUntilComplete() {
-    cli.store.watch(
-        listener -> {
-          live(listener);
-          Fact<byte[]> a = fact(3, "desired/a", THREE);
-          Fact<byte[]> b = fact(2, "desired/b", FIVE);
-          listener.onInitial(new WatchInitial(9, List.of(a), true, false, "n0"));
-          listener.onInitial(new WatchInitial(10, List.of(a), true, false, "n1"));
-          listener.onInitial(new WatchInitial(10, List.of(b), false, true, "n1"));
-          listener.onBatch(batch(11, put(11, "desired/a", FIVE)));
-        });
+    cli.store.watch(listener -> {
+      live(listener);
+      Fact<byte[]> a = fact(3, "desired/a", THREE);
+      Fact<byte[]> b = fact(2, "desired/b", FIVE);
+      listener.onInitial(new WatchInitial(9, List.of(a), true, false, "n0"));
+      listener.onInitial(new WatchInitial(10, List.of(a), true, false, "n1"));
+      listener.onInitial(new WatchInitial(10, List.of(b), false, true, "n1"));
+      listener.onBatch(batch(11, put(11, "desired/a", FIVE)));
+    });
     assertThat(cli.run("watch", "desired/", "--initial", "--count", "3", "-o", "json").out())
         .isEqualTo(
             """
@@ -196,13 +191,12 @@ final class WatchCommandTest {
 
   @Test
   void namedWatcherReportsItsPrintedRevision() {
-    cli.store.watch(
-        listener -> {
-          live(listener);
-          listener.onBatch(batch(5, put(5, "desired/a", THREE)));
-          listener.onProgress(new WatchProgress(7, true, "n1"));
-          listener.onBatch(batch(8, put(8, "desired/a", THREE)));
-        });
+    cli.store.watch(listener -> {
+      live(listener);
+      listener.onBatch(batch(5, put(5, "desired/a", THREE)));
+      listener.onProgress(new WatchProgress(7, true, "n1"));
+      listener.onBatch(batch(8, put(8, "desired/a", THREE)));
+    });
     cli.run("watch", "--name", "edge-7", "--count", "2");
     assertThat(cli.store.asked).contains(List.of("applied", 5L), List.of("applied", 7L));
     cli.store.watch(WatchCommandTest::oneEvent);
@@ -221,10 +215,9 @@ final class WatchCommandTest {
 
   @Test
   void compactedExitsWithOneAndShowsTheCompactionRevision() {
-    cli.store.watch(
-        listener -> {
-          throw new CompactedException("below the floor", "create.from_revision", 40);
-        });
+    cli.store.watch(listener -> {
+      throw new CompactedException("below the floor", "create.from_revision", 40);
+    });
     Result result = cli.run("watch", "--from", "3", "-o", "json");
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.out())
@@ -239,25 +232,22 @@ final class WatchCommandTest {
     assertThat(cli.run("watch", "--count", "0").code()).isEqualTo(2);
     assertThat(cli.run("watch", "--progress", "99ms").code()).isEqualTo(2);
     assertThat(cli.run("watch", "--progress", "61m").code()).isEqualTo(2);
-    cli.store.watch(
-        listener -> {
-          throw new InvalidRequestException(
-              Reason.UNKNOWN_KIND, "no such kind", "create.selector.prefix", null);
-        });
+    cli.store.watch(listener -> {
+      throw new InvalidRequestException(
+          Reason.UNKNOWN_KIND, "no such kind", "create.selector.prefix", null);
+    });
     assertThat(cli.run("watch", "nokind/").code()).isEqualTo(2);
   }
 
   @Test
   @Tag("integration")
   void watchStartTimeoutExitsWithThree() {
-    cli.store.watch(
-        listener ->
-            listener.onStatus(
-                new WatchStatus(
-                    WatchState.RECONNECTING,
-                    "127.0.0.1:7400",
-                    Optional.of(
-                        new UnavailableException(Reason.NO_QUORUM, "refused", null, null)))));
+    cli.store.watch(listener ->
+        listener.onStatus(
+            new WatchStatus(
+                WatchState.RECONNECTING,
+                "127.0.0.1:7400",
+                Optional.of(new UnavailableException(Reason.NO_QUORUM, "refused", null, null)))));
     Result result = cli.run("watch", "--timeout", "50ms");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err()).contains("reconnecting: refused", "within 50 ms");
@@ -265,26 +255,24 @@ final class WatchCommandTest {
 
   @Test
   void brokenPipeEndsTheWatchQuietly() {
-    cli.store.watch(
-        listener -> {
-          live(listener);
-          listener.onBatch(batch(5, put(5, "desired/a", THREE)));
-        });
+    cli.store.watch(listener -> {
+      live(listener);
+      listener.onBatch(batch(5, put(5, "desired/a", THREE)));
+    });
     assertThat(cli.brokenPipe().run("watch", "-o", "json")).isEqualTo(new Result(0, "", ""));
   }
 
   @Test
   void oversizedInitialStateIsStreamedAndAnInterruptionIsFatal() {
     byte[] large = new byte[(int) WatchPrinter.MAX_HELD_BYTES / 2 + 1];
-    cli.store.watch(
-        listener -> {
-          live(listener);
-          for (int i = 0; i < 2; i++) {
-            Fact<byte[]> fact = fact(3 + i, "desired/" + i, large);
-            listener.onInitial(new WatchInitial(10, List.of(fact), i == 0, false, "n0"));
-          }
-          listener.onInitial(new WatchInitial(11, List.of(), true, true, "n1"));
-        });
+    cli.store.watch(listener -> {
+      live(listener);
+      for (int i = 0; i < 2; i++) {
+        Fact<byte[]> fact = fact(3 + i, "desired/" + i, large);
+        listener.onInitial(new WatchInitial(10, List.of(fact), i == 0, false, "n0"));
+      }
+      listener.onInitial(new WatchInitial(11, List.of(), true, true, "n1"));
+    });
     Result result = cli.run("watch", "--initial", "-o", "json");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.out().lines().count()).isEqualTo(2);

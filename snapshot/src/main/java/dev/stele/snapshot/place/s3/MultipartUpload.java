@@ -174,10 +174,9 @@ final class MultipartUpload {
     try {
       // One page is enough, because every upload gets here before it can leave another.
       open =
-          client.listMultipartUploads(
-              list ->
-                  list.bucket(location.bucket())
-                      .prefix(location.prefix() + PublishedSnapshot.NAME_START));
+          client.listMultipartUploads(list ->
+              list.bucket(location.bucket())
+                  .prefix(location.prefix() + PublishedSnapshot.NAME_START));
     } catch (SdkException e) {
       throw failed("list unfinished uploads (s3:ListBucketMultipartUploads)", e);
     }

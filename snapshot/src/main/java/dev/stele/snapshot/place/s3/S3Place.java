@@ -123,11 +123,10 @@ public final class S3Place implements SnapshotPlace {
     ListObjectsV2Response page;
     try {
       page =
-          client.listObjectsV2(
-              list ->
-                  list.bucket(location.bucket())
-                      .prefix(location.prefix() + start)
-                      .continuationToken(from));
+          client.listObjectsV2(list ->
+              list.bucket(location.bucket())
+                  .prefix(location.prefix() + start)
+                  .continuationToken(from));
     } catch (SdkException e) {
       throw S3Failure.of(location.toString(), e);
     }
@@ -449,11 +448,10 @@ public final class S3Place implements SnapshotPlace {
     static SdkHttpService best(Stream<SdkHttpService> found) {
       return found
           .min(Comparator.comparing(one -> one.getClass().getName().contains(".urlconnection.")))
-          .orElseThrow(
-              () ->
-                  new IllegalStateException(
-                      "s3:// needs an HTTP client of the AWS SDK on the class path, for"
-                          + " example software.amazon.awssdk:apache5-client"));
+          .orElseThrow(() ->
+              new IllegalStateException(
+                  "s3:// needs an HTTP client of the AWS SDK on the class path, for"
+                      + " example software.amazon.awssdk:apache5-client"));
     }
   }
 

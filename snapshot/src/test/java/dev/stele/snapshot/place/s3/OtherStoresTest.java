@@ -201,9 +201,8 @@ final class OtherStoresTest {
   void notFoundFromAProxyDoesNotMeanAbsent(boolean recovers) throws IOException {
     Answer listed = listing("<Contents><Key>prod/latest</Key></Contents>");
     try (ScriptedStore store =
-            new ScriptedStore(
-                request ->
-                    recovers && isListing(request) ? listed : new Answer(404, "no backend"));
+            new ScriptedStore(request ->
+                recovers && isListing(request) ? listed : new Answer(404, "no backend"));
         SnapshotPlace place = store.open("")) {
       assertThatThrownBy(place::latest).isExactlyInstanceOf(IOException.class);
     }

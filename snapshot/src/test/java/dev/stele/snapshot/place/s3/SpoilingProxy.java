@@ -126,12 +126,11 @@ final class SpoilingProxy implements AutoCloseable {
             .method(exchange.getRequestMethod(), BodyPublishers.ofByteArray(body));
     exchange
         .getRequestHeaders()
-        .forEach(
-            (name, values) -> {
-              if (!HOP.contains(name.toLowerCase(Locale.ROOT))) {
-                values.forEach(value -> request.header(name, value));
-              }
-            });
+        .forEach((name, values) -> {
+          if (!HOP.contains(name.toLowerCase(Locale.ROOT))) {
+            values.forEach(value -> request.header(name, value));
+          }
+        });
     return request.build();
   }
 
@@ -141,12 +140,11 @@ final class SpoilingProxy implements AutoCloseable {
     answer
         .headers()
         .map()
-        .forEach(
-            (name, values) -> {
-              if (!HOP.contains(name.toLowerCase(Locale.ROOT))) {
-                exchange.getResponseHeaders().put(name, values);
-              }
-            });
+        .forEach((name, values) -> {
+          if (!HOP.contains(name.toLowerCase(Locale.ROOT))) {
+            exchange.getResponseHeaders().put(name, values);
+          }
+        });
     if (here == Harm.FLIP) {
       flip(bytes);
     }

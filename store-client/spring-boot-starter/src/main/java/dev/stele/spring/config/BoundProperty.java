@@ -178,9 +178,8 @@ final class BoundProperty {
     before.keySet().removeAll(supplied);
     Consumer<Map<Object, Object>> restore =
         map ->
-            before.forEach(
-                (key, value) ->
-                    value.ifPresentOrElse(it -> map.put(key, it), () -> map.remove(key)));
+            before.forEach((key, value) ->
+                value.ifPresentOrElse(it -> map.put(key, it), () -> map.remove(key)));
     // As the binder does: the map changes in place if it can, and the setter gets a copy.
     Map<Object, Object> copy;
     try {
@@ -196,12 +195,11 @@ final class BoundProperty {
     restore.accept(copy);
     set(copy);
     if (step.get() instanceof Map<?, ?> after) {
-      before.forEach(
-          (key, value) -> {
-            if (Objects.equals(after.get(key), value.orElse(null))) {
-              step.entries.remove(key);
-            }
-          });
+      before.forEach((key, value) -> {
+        if (Objects.equals(after.get(key), value.orElse(null))) {
+          step.entries.remove(key);
+        }
+      });
     }
     return supplied.containsAll(step.entries.keySet());
   }

@@ -103,20 +103,19 @@ final class ConfigRefresher
   public synchronized void start() {
     running = true;
     compareWithSpringOrder();
-    documents.forEach(
-        (key, current) -> {
-          ImportedDocument imported = current.version();
-          if (imported.origin() != Origin.STORE && !properties.deferred()) {
-            LOG.warn(
-                "could not import {} from Stele ({}); starting {}",
-                key,
-                current.startupProblem,
-                imported.origin() == Origin.CACHE ? "with the cached version" : "without it");
-          }
-          if (properties.refresh()) {
-            follow(key);
-          }
-        });
+    documents.forEach((key, current) -> {
+      ImportedDocument imported = current.version();
+      if (imported.origin() != Origin.STORE && !properties.deferred()) {
+        LOG.warn(
+            "could not import {} from Stele ({}); starting {}",
+            key,
+            current.startupProblem,
+            imported.origin() == Origin.CACHE ? "with the cached version" : "without it");
+      }
+      if (properties.refresh()) {
+        follow(key);
+      }
+    });
   }
 
   private synchronized void follow(String key) {
@@ -197,10 +196,8 @@ final class ConfigRefresher
     }
     keys.stream()
         .filter(key -> !key.equals(changed) && !waiting.containsKey(key))
-        .forEach(
-            key ->
-                CompletableFuture.delayedExecutor(0, TimeUnit.SECONDS)
-                    .execute(() -> followAgain(key)));
+        .forEach(key ->
+            CompletableFuture.delayedExecutor(0, TimeUnit.SECONDS).execute(() -> followAgain(key)));
   }
 
   /** Switches to waiting versions, or returns why not. */
@@ -209,11 +206,10 @@ final class ConfigRefresher
     Map<String, ImportedDocument> next = new TreeMap<>(waiting);
     next.keySet().retainAll(keys);
     Set<String> changed = new TreeSet<>();
-    next.forEach(
-        (key, version) -> {
-          before.put(key, document(key).version());
-          changed.addAll(version.difference(before.get(key)));
-        });
+    next.forEach((key, version) -> {
+      before.put(key, document(key).version());
+      changed.addAll(version.difference(before.get(key)));
+    });
     try {
       if (changed.isEmpty()) {
         switchTo(next);
@@ -301,21 +297,19 @@ final class ConfigRefresher
   @Override
   public void addTo(Map<String, Object> details) {
     Map<String, Object> all = new TreeMap<>();
-    documents.forEach(
-        (key, current) -> {
-          ImportedDocument imported = current.version();
-          Map<String, Object> one = new LinkedHashMap<>();
-          one.put("source", imported.origin().name());
-          one.put("present", imported.document().isPresent());
-          if (imported.origin() != Origin.STORE && current.startupProblem != null) {
-            one.put("startupProblem", current.startupProblem);
-          }
-          Optional<ReplicaStatus> status =
-              Optional.ofNullable(replicas.get(key)).map(Replica::status);
-          status.flatMap(ReplicaStatus::refused).ifPresent(it -> one.put("refused", it.reason()));
-          status.flatMap(ReplicaStatus::trouble).ifPresent(it -> one.put("trouble", it));
-          all.put(key, one);
-        });
+    documents.forEach((key, current) -> {
+      ImportedDocument imported = current.version();
+      Map<String, Object> one = new LinkedHashMap<>();
+      one.put("source", imported.origin().name());
+      one.put("present", imported.document().isPresent());
+      if (imported.origin() != Origin.STORE && current.startupProblem != null) {
+        one.put("startupProblem", current.startupProblem);
+      }
+      Optional<ReplicaStatus> status = Optional.ofNullable(replicas.get(key)).map(Replica::status);
+      status.flatMap(ReplicaStatus::refused).ifPresent(it -> one.put("refused", it.reason()));
+      status.flatMap(ReplicaStatus::trouble).ifPresent(it -> one.put("trouble", it));
+      all.put(key, one);
+    });
     Optional.ofNullable(cacheProblem).ifPresent(it -> all.put("cacheProblem", it));
     if (!orderDifference.isEmpty()) {
       all.put("differsFromSpringOrder", orderDifference);

@@ -61,11 +61,10 @@ final class ImportLocation extends ConfigDataResource {
         environment.getPropertySources().stream().flatMap(it -> markedBy(it).stream()).toList();
     // Like a file, a variant that is also imported by name stays at that position.
     return all.stream()
-        .filter(
-            it ->
-                it.base == null
-                    || all.stream()
-                        .noneMatch(named -> named.base == null && named.name.equals(it.name)))
+        .filter(it ->
+            it.base == null
+                || all.stream()
+                    .noneMatch(named -> named.base == null && named.name.equals(it.name)))
         .toList();
   }
 

@@ -54,12 +54,11 @@ final class OrderDifference {
       }
     }
     Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names = names(now, then);
-    names.forEach(
-        (name, elements) -> {
-          if (!now.value(name, elements).equals(then.value(name, elements))) {
-            different.add(name.toString());
-          }
-        });
+    names.forEach((name, elements) -> {
+      if (!now.value(name, elements).equals(then.value(name, elements))) {
+        different.add(name.toString());
+      }
+    });
     different.removeIf(name -> name.startsWith("spring.config.activate."));
     return different;
   }
@@ -73,14 +72,13 @@ final class OrderDifference {
     Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> names = new HashMap<>();
     Stream.concat(now.index(), then.index())
         .sorted(Comparator.comparingInt(name -> -name.toString().length()))
-        .forEachOrdered(
-            name -> {
-              int size = 0;
-              while (size < name.getNumberOfElements() && !name.isNumericIndex(size)) {
-                size++;
-              }
-              names.computeIfAbsent(name.chop(size), unused -> new HashSet<>()).add(name);
-            });
+        .forEachOrdered(name -> {
+          int size = 0;
+          while (size < name.getNumberOfElements() && !name.isNumericIndex(size)) {
+            size++;
+          }
+          names.computeIfAbsent(name.chop(size), unused -> new HashSet<>()).add(name);
+        });
     return names;
   }
 
@@ -102,11 +100,10 @@ final class OrderDifference {
       ConfigurationPropertySources.attach(this);
       ConfigurationPropertySources.get(this).forEach(adapted::add);
       return adapted.stream()
-          .flatMap(
-              it ->
-                  it instanceof IterableConfigurationPropertySource names
-                      ? names.stream()
-                      : Stream.empty());
+          .flatMap(it ->
+              it instanceof IterableConfigurationPropertySource names
+                  ? names.stream()
+                  : Stream.empty());
     }
 
     Map<ConfigurationPropertyName, String> value(

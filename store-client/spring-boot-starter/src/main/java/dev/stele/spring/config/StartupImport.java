@@ -96,14 +96,13 @@ final class StartupImport
    */
   private static void removeAfterBootstrap(ConfigurableApplicationContext bootstrap) {
     MutablePropertySources sources = bootstrap.getEnvironment().getPropertySources();
-    bootstrap.addApplicationListener(
-        event -> {
-          if (event instanceof ContextRefreshedEvent) {
-            sources.stream()
-                .filter(it -> CurrentDocument.behind(it).isPresent())
-                .forEach(it -> sources.remove(it.getName()));
-          }
-        });
+    bootstrap.addApplicationListener(event -> {
+      if (event instanceof ContextRefreshedEvent) {
+        sources.stream()
+            .filter(it -> CurrentDocument.behind(it).isPresent())
+            .forEach(it -> sources.remove(it.getName()));
+      }
+    });
   }
 
   /**

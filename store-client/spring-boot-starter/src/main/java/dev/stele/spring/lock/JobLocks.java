@@ -193,14 +193,13 @@ final class JobLocks {
   private void delete(List<Fact<String>> locks) {
     locks.stream()
         .collect(Collectors.groupingBy(fact -> fact.key().name().split("/", 2)[0] + "/locks/"))
-        .forEach(
-            (under, group) -> {
-              if (under.equals(prefix)) {
-                deleteInBatches(group);
-              } else {
-                ifPermitted(() -> deleteInBatches(group));
-              }
-            });
+        .forEach((under, group) -> {
+          if (under.equals(prefix)) {
+            deleteInBatches(group);
+          } else {
+            ifPermitted(() -> deleteInBatches(group));
+          }
+        });
   }
 
   private void deleteInBatches(List<Fact<String>> locks) {
@@ -252,10 +251,9 @@ final class JobLocks {
 
   private static JobLock parse(Fact<String> fact) {
     return JobLock.of(fact)
-        .orElseThrow(
-            () ->
-                new LockException(
-                    fact.key().text() + " is not a lock; delete it once its job is not running"));
+        .orElseThrow(() ->
+            new LockException(
+                fact.key().text() + " is not a lock; delete it once its job is not running"));
   }
 
   /** Ignores interrupts, so that an interrupted job can unlock. The request timeout applies. */

@@ -84,20 +84,18 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
 
     @Override
     public void lock() {
-      acquire(
-          () -> {
-            lock.lock();
-            return true;
-          });
+      acquire(() -> {
+        lock.lock();
+        return true;
+      });
     }
 
     @Override
     public void lockInterruptibly() throws InterruptedException {
-      acquire(
-          () -> {
-            lock.lockInterruptibly();
-            return true;
-          });
+      acquire(() -> {
+        lock.lockInterruptibly();
+        return true;
+      });
     }
 
     @Override

@@ -68,11 +68,10 @@ final class SteleLockAutoConfigurationIT {
             enabled
                 .withBean(LockProvider.class, () -> job -> Optional.empty())
                 .withBean(DefaultLockRegistry.class, () -> new DefaultLockRegistry()))) {
-      application.run(
-          context ->
-              assertThat(context)
-                  .doesNotHaveBean(SteleLockProvider.class)
-                  .doesNotHaveBean(SteleLockRegistry.class));
+      application.run(context ->
+          assertThat(context)
+              .doesNotHaveBean(SteleLockProvider.class)
+              .doesNotHaveBean(SteleLockRegistry.class));
     }
   }
 
@@ -90,13 +89,11 @@ final class SteleLockAutoConfigurationIT {
   void theRegistryUsesItsProperties() {
     enabled
         .withPropertyValues("stele.lock-registry.prefix=shop/", "stele.lock-registry.ttl=1m")
-        .run(
-            context -> {
-              assertThat(context.getBean(LockRegistry.class).obtain("a").tryLock()).isTrue();
-              assertThat(context.getBean(StoreClient.class).lock("shop/a").lease().ttl())
-                  .hasMinutes(1);
-              context.getBean(LockRegistry.class).obtain("a").unlock();
-            });
+        .run(context -> {
+          assertThat(context.getBean(LockRegistry.class).obtain("a").tryLock()).isTrue();
+          assertThat(context.getBean(StoreClient.class).lock("shop/a").lease().ttl()).hasMinutes(1);
+          context.getBean(LockRegistry.class).obtain("a").unlock();
+        });
   }
 
   @Test
@@ -173,11 +170,10 @@ final class SteleLockAutoConfigurationIT {
     AtomicReference<Executors> executors = new AtomicReference<>();
     (withAdapters ? enabled : runner)
         .withUserConfiguration(Executors.class)
-        .run(
-            context -> {
-              executors.set(context.getBean(Executors.class));
-              executors.get().client.set(context.getBean(StoreClient.class));
-            });
+        .run(context -> {
+          executors.set(context.getBean(Executors.class));
+          executors.get().client.set(context.getBean(StoreClient.class));
+        });
     assertThat(executors.get().clientWasOpen)
         .isEqualTo(Map.of("hidden", true, "factory", true, "callbacks", true));
   }
@@ -192,15 +188,13 @@ final class SteleLockAutoConfigurationIT {
 
   @Test
   void aLeaderThatIsInterruptedAtShutdownCanUnlock() {
-    closeWhileLocked(
-        context -> {
-          Lock lock = context.getBean(LockRegistry.class).obtain("late");
-          lock.lock();
-          return lock::unlock;
-        });
-    enabled.run(
-        context ->
-            assertThat(context.getBean(StoreClient.class).lock("locks/late").tryLock()).isTrue());
+    closeWhileLocked(context -> {
+      Lock lock = context.getBean(LockRegistry.class).obtain("late");
+      lock.lock();
+      return lock::unlock;
+    });
+    enabled.run(context ->
+        assertThat(context.getBean(StoreClient.class).lock("locks/late").tryLock()).isTrue());
   }
 
   /** The holder is interrupted by its scheduler, and unlocks only once the closing thread waits. */
@@ -213,21 +207,19 @@ final class SteleLockAutoConfigurationIT {
     enabled
         .withPropertyValues("stele.lock-registry.ttl=1h")
         .withBean(ThreadPoolTaskScheduler.class, () -> scheduler)
-        .run(
-            context -> {
-              scheduler.execute(
-                  () -> {
-                    Runnable unlock = lock.apply(context);
-                    locked.countDown();
-                    try {
-                      new CountDownLatch(1).await();
-                    } catch (InterruptedException e) {
-                      await().until(() -> closing.getState().name().endsWith("WAITING"));
-                      unlock.run();
-                    }
-                  });
-              assertThat(locked.await(60, TimeUnit.SECONDS)).isTrue();
-            });
+        .run(context -> {
+          scheduler.execute(() -> {
+            Runnable unlock = lock.apply(context);
+            locked.countDown();
+            try {
+              new CountDownLatch(1).await();
+            } catch (InterruptedException e) {
+              await().until(() -> closing.getState().name().endsWith("WAITING"));
+              unlock.run();
+            }
+          });
+          assertThat(locked.await(60, TimeUnit.SECONDS)).isTrue();
+        });
   }
 
   private static void assertFails(ApplicationContextRunner application, String message) {

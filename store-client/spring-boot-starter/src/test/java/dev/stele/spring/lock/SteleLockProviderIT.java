@@ -201,21 +201,19 @@ final class SteleLockProviderIT {
       Awaitility.await()
           .atMost(TIMEOUT)
           .ignoreException(LockException.class)
-          .until(
-              () -> {
-                nanos.addAndGet(SteleLockProvider.URGENT_CLEANUP_INTERVAL.toNanos());
-                return provider.lock(next).isPresent();
-              });
-      // The live lock, the new one and the clock.
-      eventually(
-          () -> {
-            nanos.addAndGet(SteleLockProvider.CLEANUP_INTERVAL.toNanos());
-            provider
-                .lock(new LockConfiguration(Instant.EPOCH, "brief", DAY, ZERO))
-                .orElseThrow()
-                .unlock();
-            return count(namespace) == 3;
+          .until(() -> {
+            nanos.addAndGet(SteleLockProvider.URGENT_CLEANUP_INTERVAL.toNanos());
+            return provider.lock(next).isPresent();
           });
+      // The live lock, the new one and the clock.
+      eventually(() -> {
+        nanos.addAndGet(SteleLockProvider.CLEANUP_INTERVAL.toNanos());
+        provider
+            .lock(new LockConfiguration(Instant.EPOCH, "brief", DAY, ZERO))
+            .orElseThrow()
+            .unlock();
+        return count(namespace) == 3;
+      });
       assertThat(stored().map(Fact::body)).contains(live);
     } finally {
       store.facts().put(Keys.kind("shedlock"), KindPolicy.json()).join();
@@ -313,13 +311,11 @@ final class SteleLockProviderIT {
               });
       lock(DAY, ZERO);
       Optional<Fact<String>> before = stored();
-      eventually(
-          () -> {
-            link.heal();
-            assertThatThrownBy(() -> unlucky.lock(job(WEEK, ZERO)))
-                .isInstanceOf(LockException.class);
-            return !stored().equals(before);
-          });
+      eventually(() -> {
+        link.heal();
+        assertThatThrownBy(() -> unlucky.lock(job(WEEK, ZERO))).isInstanceOf(LockException.class);
+        return !stored().equals(before);
+      });
       link.heal();
       eventually(() -> stored().isEmpty());
     }

@@ -52,10 +52,11 @@ public final class ApplicationCode {
 
   /** Runs {@code code} on this thread, and returns what it threw, or null. Never throws. */
   public static @Nullable Throwable run(Action code) {
-    return call(() -> {
-          code.run();
-          return true;
-        })
+    return call(
+            () -> {
+              code.run();
+              return true;
+            })
         .failure();
   }
 

@@ -85,15 +85,14 @@ public final class BackgroundSteps {
       } catch (RuntimeException e) {
         answer = ClientFuture.failed(e);
       }
-      answer.whenComplete(
-          (value, failure) -> {
-            if (failure == null) {
-              succeeded(step);
-              outcome.complete(value);
-            } else {
-              retryOrEnd(ApplicationCode.unwrap(failure));
-            }
-          });
+      answer.whenComplete((value, failure) -> {
+        if (failure == null) {
+          succeeded(step);
+          outcome.complete(value);
+        } else {
+          retryOrEnd(ApplicationCode.unwrap(failure));
+        }
+      });
     }
 
     private void retryOrEnd(Throwable cause) {

@@ -82,14 +82,13 @@ public final class RunningCalls {
   /** The calls that have run for a minute or more. */
   public synchronized List<Problem> problems() {
     List<Problem> hung = new ArrayList<>();
-    sinceNanos.forEach(
-        (step, since) -> {
-          long nanos = time.nanoTime() - since;
-          if (nanos >= HUNG_NANOS) {
-            long seconds = TimeUnit.NANOSECONDS.toSeconds(nanos);
-            hung.add(new Problem(step, 1, "the call has not returned after " + seconds + " s"));
-          }
-        });
+    sinceNanos.forEach((step, since) -> {
+      long nanos = time.nanoTime() - since;
+      if (nanos >= HUNG_NANOS) {
+        long seconds = TimeUnit.NANOSECONDS.toSeconds(nanos);
+        hung.add(new Problem(step, 1, "the call has not returned after " + seconds + " s"));
+      }
+    });
     return hung;
   }
 }

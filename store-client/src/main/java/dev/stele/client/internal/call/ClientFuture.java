@@ -120,9 +120,8 @@ public class ClientFuture<T> extends CompletableFuture<T> {
     public CompletableFuture<T> toCompletableFuture() {
       CompletableFuture<T> copy = new ClientFuture<>();
       CompletableFuture<Boolean> unused =
-          handle(
-              (value, failure) ->
-                  failure == null ? copy.complete(value) : copy.completeExceptionally(failure));
+          handle((value, failure) ->
+              failure == null ? copy.complete(value) : copy.completeExceptionally(failure));
       return copy;
     }
   }

@@ -26,15 +26,14 @@ public final class ConnectionCheck {
     return client
         .call(RpcMethod.hello(Route.LEADER))
         .handle((hello, failure) -> failure == null ? of(hello.getHeader()) : of(client, failure))
-        .thenCompose(
-            status -> {
-              if (status.state() != State.NO_LEADER || otherNodes == 0) {
-                return ClientFuture.completed(status);
-              }
-              // This node may be the only one that is cut off.
-              asked.failed(client.scheduler().nanoTime());
-              return run(client, otherNodes - 1);
-            });
+        .thenCompose(status -> {
+          if (status.state() != State.NO_LEADER || otherNodes == 0) {
+            return ClientFuture.completed(status);
+          }
+          // This node may be the only one that is cut off.
+          asked.failed(client.scheduler().nanoTime());
+          return run(client, otherNodes - 1);
+        });
   }
 
   private static ConnectionStatus of(ResponseHeader header) {

@@ -168,10 +168,9 @@ final class GrantStage {
   Runnable action(Runnable code) {
     Objects.requireNonNull(code);
     return () ->
-        receive(
-            () -> {
-              code.run();
-              return true;
-            });
+        receive(() -> {
+          code.run();
+          return true;
+        });
   }
 }

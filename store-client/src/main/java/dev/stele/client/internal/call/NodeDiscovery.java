@@ -45,16 +45,15 @@ public final class NodeDiscovery {
     CompletableFuture<Void> unused =
         rpcClient
             .call(HELLO)
-            .handle(
-                (hello, failure) -> {
-                  if (failure == null) {
-                    nodes.learn(hello.getEndpointsList());
-                    rpcClient.epochs().nodesAre(hello.getHeader().getNodesHash());
-                  }
-                  nodes.lookupEnded();
-                  // After a failure, the next response to any request triggers another lookup.
-                  asking.set(false);
-                  return null;
-                });
+            .handle((hello, failure) -> {
+              if (failure == null) {
+                nodes.learn(hello.getEndpointsList());
+                rpcClient.epochs().nodesAre(hello.getHeader().getNodesHash());
+              }
+              nodes.lookupEnded();
+              // After a failure, the next response to any request triggers another lookup.
+              asking.set(false);
+              return null;
+            });
   }
 }

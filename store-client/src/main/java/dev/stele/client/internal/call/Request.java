@@ -166,15 +166,14 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
   void begin() {
     // No other thread knows the request yet, so the step runs on this one.
     List<RuntimeException> thrown = new ArrayList<>();
-    execute(
-        () -> {
-          try {
-            tryNext();
-          } catch (RuntimeException e) {
-            thrown.add(e);
-            fail(e);
-          }
-        });
+    execute(() -> {
+      try {
+        tryNext();
+      } catch (RuntimeException e) {
+        thrown.add(e);
+        fail(e);
+      }
+    });
     if (!thrown.isEmpty()) {
       throw thrown.get(0);
     }
@@ -309,11 +308,10 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** Called when the write gets a session slot. */
   void admitted(SessionSequence entered) {
-    execute(
-        () -> {
-          place = entered;
-          tryNext();
-        });
+    execute(() -> {
+      place = entered;
+      tryNext();
+    });
   }
 
   /** Fails the request: it got no session slot, or this client has a bug. */
@@ -412,16 +410,15 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** Ends this attempt and makes the next one now. */
   void expedite() {
-    execute(
-        () -> {
-          // The node no longer holds the request, so silence now means a stall.
-          probed = false;
-          refreshNanos = 0;
-          if (current != null) {
-            expedited = true;
-            current.cancel();
-          }
-        });
+    execute(() -> {
+      // The node no longer holds the request, so silence now means a stall.
+      probed = false;
+      refreshNanos = 0;
+      if (current != null) {
+        expedited = true;
+        current.cancel();
+      }
+    });
   }
 
   private WrongEndpoints wrongEndpoints() {

@@ -256,14 +256,13 @@ public final class RpcClient implements AutoCloseable {
           Observation.createNotStarted(NAME, () -> sending(request), registry)
               .lowCardinalityKeyValue("method", method.name())
               .start();
-      request.whenComplete(
-          (answer, failure) -> {
-            observation.lowCardinalityKeyValue("outcome", outcome(failure));
-            if (failure != null) {
-              observation.error(failure);
-            }
-            observation.stop();
-          });
+      request.whenComplete((answer, failure) -> {
+        observation.lowCardinalityKeyValue("outcome", outcome(failure));
+        if (failure != null) {
+          observation.error(failure);
+        }
+        observation.stop();
+      });
     }
 
     /** A tracing handler writes its span's context into this when the observation starts. */

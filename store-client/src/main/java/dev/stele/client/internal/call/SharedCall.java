@@ -24,14 +24,13 @@ public final class SharedCall<T> {
     try {
       request
           .get()
-          .whenComplete(
-              (answer, failure) -> {
-                if (failure == null) {
-                  mine.complete(answer);
-                } else {
-                  mine.completeExceptionally(failure);
-                }
-              });
+          .whenComplete((answer, failure) -> {
+            if (failure == null) {
+              mine.complete(answer);
+            } else {
+              mine.completeExceptionally(failure);
+            }
+          });
     } catch (RuntimeException | Error e) {
       mine.completeExceptionally(e);
     }

@@ -54,11 +54,10 @@ public final class ClaimQuota {
   public static CompletableFuture<ClaimQuota> read(Facts facts) {
     return facts
         .get(Keys.kind(Kinds.CLAIM.name()))
-        .thenApply(
-            got ->
-                got.fact()
-                    .map(it -> new ClaimQuota(facts, it.body().maxFacts()))
-                    .orElse(assumed(facts)));
+        .thenApply(got ->
+            got.fact()
+                .map(it -> new ClaimQuota(facts, it.body().maxFacts()))
+                .orElse(assumed(facts)));
   }
 
   /** The most claims that the kind holds. */
@@ -110,28 +109,25 @@ public final class ClaimQuota {
       if (floor.revision() != 0 || jobPools.contains(pool.getKey())) {
         read =
             read.thenCompose(before -> ItemRemoval.prepare(facts, pool.getKey(), floor))
-                .thenApply(
-                    prepared -> {
-                      prepared.ifPresent(removal -> removals.put(pool.getKey(), removal));
-                      return finished.addAll(
-                          prepared
-                              .map(it -> pool.getValue().stream().filter(it::isFinished).toList())
-                              .orElse(List.of()));
-                    })
-                .exceptionallyCompose(
-                    failure ->
-                        isForbidden(failure)
-                            ? ClientFuture.completed(finished.addAll(pool.getValue()))
-                            : ClientFuture.failed(failure));
+                .thenApply(prepared -> {
+                  prepared.ifPresent(removal -> removals.put(pool.getKey(), removal));
+                  return finished.addAll(
+                      prepared
+                          .map(it -> pool.getValue().stream().filter(it::isFinished).toList())
+                          .orElse(List.of()));
+                })
+                .exceptionallyCompose(failure ->
+                    isForbidden(failure)
+                        ? ClientFuture.completed(finished.addAll(pool.getValue()))
+                        : ClientFuture.failed(failure));
       }
     }
-    return read.thenCompose(
-        done -> {
-          long removable = finished.stream().filter(it -> removals.containsKey(pool(it))).count();
-          return !adding.isEmpty() && all - removable > quota
-              ? ClientFuture.completed(true)
-              : remove(finished, all - (long) (quota * TARGET), removals);
-        });
+    return read.thenCompose(done -> {
+      long removable = finished.stream().filter(it -> removals.containsKey(pool(it))).count();
+      return !adding.isEmpty() && all - removable > quota
+          ? ClientFuture.completed(true)
+          : remove(finished, all - (long) (quota * TARGET), removals);
+    });
   }
 
   private CompletableFuture<Boolean> remove(
@@ -146,9 +142,8 @@ public final class ClaimQuota {
       ItemRemoval removal = removals.get(pool.getKey());
       if (removal != null) {
         done =
-            done.thenCompose(
-                before ->
-                    remove(pool.getKey(), pool.getValue(), removal).thenApply(ok -> ok && before));
+            done.thenCompose(before ->
+                remove(pool.getKey(), pool.getValue(), removal).thenApply(ok -> ok && before));
       }
     }
     return done;
@@ -158,23 +153,21 @@ public final class ClaimQuota {
       String pool, List<Fact<Claim>> claims, ItemRemoval removal) {
     return removal
         .delete(claims)
-        .thenApply(
-            complete -> {
-              LOG.atWarn()
-                  .addKeyValue("pool", pool)
-                  .log(
-                      "removed "
-                          + (complete ? "the " : "up to ")
-                          + claims.size()
-                          + " oldest finished items of pool "
-                          + pool
-                          + ", because the kind claim is nearly full; they run again if they are"
-                          + " added again. To keep more, run 'stele kind set claim --max-facts N'");
-              return complete;
-            })
-        .exceptionallyCompose(
-            failure ->
-                isForbidden(failure) ? ClientFuture.completed(true) : ClientFuture.failed(failure));
+        .thenApply(complete -> {
+          LOG.atWarn()
+              .addKeyValue("pool", pool)
+              .log(
+                  "removed "
+                      + (complete ? "the " : "up to ")
+                      + claims.size()
+                      + " oldest finished items of pool "
+                      + pool
+                      + ", because the kind claim is nearly full; they run again if they are"
+                      + " added again. To keep more, run 'stele kind set claim --max-facts N'");
+          return complete;
+        })
+        .exceptionallyCompose(failure ->
+            isForbidden(failure) ? ClientFuture.completed(true) : ClientFuture.failed(failure));
   }
 
   private static Map<String, List<Fact<Claim>>> byPool(List<Fact<Claim>> claims) {

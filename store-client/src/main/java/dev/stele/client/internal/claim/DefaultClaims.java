@@ -90,12 +90,10 @@ public final class DefaultClaims implements Claims, AutoCloseable {
   private CompletableFuture<List<String>> retryIf(String pool, Predicate<String> selected) {
     return facts
         .get(Keys.pool(Names.text("the pool name", pool)))
-        .thenCompose(
-            got ->
-                got.fact().isPresent()
-                    ? new FailedItems(facts, pool).retry(selected)
-                    : ClientFuture.failed(
-                        new NotFoundException("there is no pool " + pool, "pool")));
+        .thenCompose(got ->
+            got.fact().isPresent()
+                ? new FailedItems(facts, pool).retry(selected)
+                : ClientFuture.failed(new NotFoundException("there is no pool " + pool, "pool")));
   }
 
   @Override
@@ -230,11 +228,10 @@ public final class DefaultClaims implements Claims, AutoCloseable {
     /** A producer may have permissions on single items only, and then cannot read the floor. */
     private CompletableFuture<Integer> add(List<FactKey<Claim>> chunk) {
       return together(chunk, true)
-          .exceptionallyCompose(
-              failure ->
-                  ApplicationCode.unwrap(failure) instanceof ForbiddenException
-                      ? together(chunk, false)
-                      : ClientFuture.failed(failure));
+          .exceptionallyCompose(failure ->
+              ApplicationCode.unwrap(failure) instanceof ForbiddenException
+                  ? together(chunk, false)
+                  : ClientFuture.failed(failure));
     }
 
     private CompletableFuture<Integer> together(List<FactKey<Claim>> chunk, boolean readsFloor) {
@@ -247,19 +244,17 @@ public final class DefaultClaims implements Claims, AutoCloseable {
               .then(chunk.stream().map(key -> Operation.put(key, idle)).toArray(Operation[]::new));
       return (readsFloor ? txn.when(assumed.unchanged()).orElse(Operation.get(assumed.key())) : txn)
           .commit()
-          .thenCompose(
-              result -> {
-                if (result.succeeded()) {
-                  return ClientFuture.completed(added.addAndGet(chunk.size()));
-                }
-                EpochFloor stored =
-                    readsFloor ? assumed.read(result.got(0, assumed.key())) : assumed;
-                if (stored.revision() != assumed.revision()) {
-                  floor = stored;
-                  return together(chunk, true);
-                }
-                return chunk.size() == 1 ? ClientFuture.completed(0) : oneByOne(chunk, readsFloor);
-              });
+          .thenCompose(result -> {
+            if (result.succeeded()) {
+              return ClientFuture.completed(added.addAndGet(chunk.size()));
+            }
+            EpochFloor stored = readsFloor ? assumed.read(result.got(0, assumed.key())) : assumed;
+            if (stored.revision() != assumed.revision()) {
+              floor = stored;
+              return together(chunk, true);
+            }
+            return chunk.size() == 1 ? ClientFuture.completed(0) : oneByOne(chunk, readsFloor);
+          });
     }
 
     private CompletableFuture<Integer> oneByOne(List<FactKey<Claim>> chunk, boolean readsFloor) {

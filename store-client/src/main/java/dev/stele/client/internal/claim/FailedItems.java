@@ -75,28 +75,26 @@ public final class FailedItems {
               }
             })
         .thenApply(walked -> records)
-        .exceptionallyCompose(
-            failure ->
-                ApplicationCode.unwrap(failure) instanceof SteleException stele
-                        && stele.reason() == Reason.UNKNOWN_KIND
-                    ? ClientFuture.completed(records)
-                    : ClientFuture.failed(failure));
+        .exceptionallyCompose(failure ->
+            ApplicationCode.unwrap(failure) instanceof SteleException stele
+                    && stele.reason() == Reason.UNKNOWN_KIND
+                ? ClientFuture.completed(records)
+                : ClientFuture.failed(failure));
   }
 
   /** Makes the selected items idle if they are given up, and returns those. */
   CompletableFuture<List<String>> retry(Predicate<String> selected) {
     List<String> retried = new ArrayList<>();
     return list()
-        .thenCompose(
-            records -> {
-              List<String> items = records.keySet().stream().filter(selected).toList();
-              CompletableFuture<?> done = ClientFuture.completed(true);
-              for (int from = 0; from < items.size(); from += BATCH) {
-                List<String> batch = items.subList(from, Math.min(from + BATCH, items.size()));
-                done = done.thenCompose(before -> retry(batch, records, retried));
-              }
-              return done.thenApply(all -> List.copyOf(retried));
-            });
+        .thenCompose(records -> {
+          List<String> items = records.keySet().stream().filter(selected).toList();
+          CompletableFuture<?> done = ClientFuture.completed(true);
+          for (int from = 0; from < items.size(); from += BATCH) {
+            List<String> batch = items.subList(from, Math.min(from + BATCH, items.size()));
+            done = done.thenCompose(before -> retry(batch, records, retried));
+          }
+          return done.thenApply(all -> List.copyOf(retried));
+        });
   }
 
   private CompletableFuture<Boolean> retry(
@@ -139,10 +137,9 @@ public final class FailedItems {
         .when(unchanged.toArray(Compare[]::new))
         .then(writes.toArray(Operation[]::new))
         .commit()
-        .thenCompose(
-            result ->
-                result.succeeded()
-                    ? ClientFuture.completed(retried.addAll(givenUp))
-                    : retry(givenUp, records, retried));
+        .thenCompose(result ->
+            result.succeeded()
+                ? ClientFuture.completed(retried.addAll(givenUp))
+                : retry(givenUp, records, retried));
   }
 }

@@ -52,22 +52,21 @@ final class FullKind {
       Set<FactKey<Claim>> adding, Supplier<CompletableFuture<T>> write, int removals) {
     return write
         .get()
-        .exceptionallyCompose(
-            failure -> {
-              if (!(ApplicationCode.unwrap(failure) instanceof LimitExceededException full)
-                  || full.reason() != Reason.KIND_FULL) {
-                return ClientFuture.failed(failure);
-              }
-              if (time.nanoTime() - pausedUntilNanos < 0) {
-                return ClientFuture.failed(withRemedy(full));
-              }
-              if (removals == 0) {
-                pausedUntilNanos = time.nanoTime() + PAUSE_NANOS;
-                return ClientFuture.failed(withRemedy(full));
-              }
-              return makeRoom(adding)
-                  .thenCompose(complete -> write(adding, write, complete ? 0 : removals - 1));
-            });
+        .exceptionallyCompose(failure -> {
+          if (!(ApplicationCode.unwrap(failure) instanceof LimitExceededException full)
+              || full.reason() != Reason.KIND_FULL) {
+            return ClientFuture.failed(failure);
+          }
+          if (time.nanoTime() - pausedUntilNanos < 0) {
+            return ClientFuture.failed(withRemedy(full));
+          }
+          if (removals == 0) {
+            pausedUntilNanos = time.nanoTime() + PAUSE_NANOS;
+            return ClientFuture.failed(withRemedy(full));
+          }
+          return makeRoom(adding)
+              .thenCompose(complete -> write(adding, write, complete ? 0 : removals - 1));
+        });
   }
 
   /** Concurrent writes share one removal. If it fails, the write reports that the kind is full. */

@@ -43,16 +43,13 @@ public final class ItemRemoval {
       Facts facts, String pool, EpochFloor floor) {
     return facts
         .get(Keys.pool(pool))
-        .thenCompose(
-            got ->
-                got.fact().filter(fact -> fact.body().range() instanceof Pool.Listed).isEmpty()
-                    ? ClientFuture.completed(Optional.empty())
-                    : new FailedItems(facts, pool)
-                        .list()
-                        .thenApply(
-                            records ->
-                                Optional.of(
-                                    new ItemRemoval(facts, got.fact().get(), records, floor))));
+        .thenCompose(got ->
+            got.fact().filter(fact -> fact.body().range() instanceof Pool.Listed).isEmpty()
+                ? ClientFuture.completed(Optional.empty())
+                : new FailedItems(facts, pool)
+                    .list()
+                    .thenApply(records ->
+                        Optional.of(new ItemRemoval(facts, got.fact().get(), records, floor))));
   }
 
   private String item(Fact<Claim> claim) {
@@ -96,13 +93,12 @@ public final class ItemRemoval {
         .when(conditions.toArray(Compare[]::new))
         .then(writes.toArray(Operation[]::new))
         .commit()
-        .thenApply(
-            result -> {
-              if (result.succeeded() && raises) {
-                floor = new EpochFloor(floor.key(), highest, result.revision());
-              }
-              return result.succeeded();
-            });
+        .thenApply(result -> {
+          if (result.succeeded() && raises) {
+            floor = new EpochFloor(floor.key(), highest, result.revision());
+          }
+          return result.succeeded();
+        });
   }
 
   private static Compare unchanged(Fact<?> fact) {

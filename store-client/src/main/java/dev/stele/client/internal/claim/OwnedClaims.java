@@ -105,19 +105,18 @@ final class OwnedClaims {
     }
     facts
         .get(owned.grant().key(), ReadMode.atLeast(pool.seenThrough()))
-        .whenComplete(
-            (got, failure) -> {
-              if (failure != null) {
-                scheduler.schedule(
-                    Backoff.delayNanos(failures, scheduler.random()),
-                    () -> read(owned, pool, failures + 1));
-              } else {
-                got.fact()
-                    .ifPresentOrElse(
-                        fact -> owned.observe(fact.body(), fact.modRevision(), Duration.ZERO),
-                        owned::lose);
-              }
-            });
+        .whenComplete((got, failure) -> {
+          if (failure != null) {
+            scheduler.schedule(
+                Backoff.delayNanos(failures, scheduler.random()),
+                () -> read(owned, pool, failures + 1));
+          } else {
+            got.fact()
+                .ifPresentOrElse(
+                    fact -> owned.observe(fact.body(), fact.modRevision(), Duration.ZERO),
+                    owned::lose);
+          }
+        });
   }
 
   private void lost(LeaseHandle lease) {

@@ -278,15 +278,12 @@ public final class BodyCodecs {
               .setJsonSchema(policy.jsonSchema());
       policy
           .budget()
-          .ifPresent(
-              budget ->
-                  message.setWritesPerSecond(budget.perSecond()).setWriteBurst(budget.burst()));
+          .ifPresent(budget ->
+              message.setWritesPerSecond(budget.perSecond()).setWriteBurst(budget.burst()));
       policy
           .onLeaseLoss()
-          .ifPresent(
-              loss ->
-                  message.setOnLeaseLoss(
-                      dev.stele.proto.v1.KindPolicy.LeaseLoss.valueOf(loss.name())));
+          .ifPresent(loss ->
+              message.setOnLeaseLoss(dev.stele.proto.v1.KindPolicy.LeaseLoss.valueOf(loss.name())));
       return message.build();
     }
 

@@ -237,11 +237,10 @@ record Jackson(String databind, ClassLoader loader) {
       if (method.getName().equals(name)
           && types.length == arguments.length
           && IntStream.range(0, types.length)
-              .allMatch(
-                  i ->
-                      types[i].isPrimitive()
-                          || arguments[i] == null
-                          || types[i].isInstance(arguments[i]))) {
+              .allMatch(i ->
+                  types[i].isPrimitive()
+                      || arguments[i] == null
+                      || types[i].isInstance(arguments[i]))) {
         return method.invoke(target, arguments);
       }
     }

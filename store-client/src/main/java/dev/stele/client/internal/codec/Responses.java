@@ -189,10 +189,8 @@ public final class Responses {
         message.getWaitingFor(),
         message.getLagEntries(),
         message.getNodesList().stream()
-            .map(
-                node ->
-                    new ClusterNode(
-                        node.getId(), node.getClient(), node.getPeer(), node.getLearner()))
+            .map(node ->
+                new ClusterNode(node.getId(), node.getClient(), node.getPeer(), node.getLearner()))
             .toList(),
         info(header));
   }

@@ -43,13 +43,11 @@ final class RoundTrip {
           return Stream.<Class<?>>iterate(
                   owner, type -> !TypeTraits.isLibrary(type), Class::getSuperclass)
               .flatMap(type -> Stream.of(type.getDeclaredFields()))
-              .filter(
-                  field ->
-                      annotations(owner, field)
-                          .anyMatch(
-                              it ->
-                                  ignores(it, field)
-                                      || CUSTOM.contains(it.annotationType().getSimpleName())))
+              .filter(field ->
+                  annotations(owner, field)
+                      .anyMatch(it ->
+                          ignores(it, field)
+                              || CUSTOM.contains(it.annotationType().getSimpleName())))
               .collect(Collectors.toSet());
         }
       };

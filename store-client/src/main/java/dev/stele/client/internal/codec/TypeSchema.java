@@ -137,12 +137,11 @@ final class TypeSchema {
       addConstants(schema, raw);
     } else if (scalar(raw) != null) {
       schema.put("type", scalar(raw));
-      MAXIMUMS.forEach(
-          (maximum, types) -> {
-            if (types.contains(raw)) {
-              schema.putAll(Map.of("minimum", -maximum - 1, "maximum", maximum));
-            }
-          });
+      MAXIMUMS.forEach((maximum, types) -> {
+        if (types.contains(raw)) {
+          schema.putAll(Map.of("minimum", -maximum - 1, "maximum", maximum));
+        }
+      });
     } else if (content != null && (raw.isArray() || TypeTraits.isLibrary(raw))) {
       if (raw.isArray() || Collection.class.isAssignableFrom(raw)) {
         schema.putAll(Map.of("type", "array", "items", element(content)));

@@ -58,11 +58,10 @@ public final class FutureWait implements ForkJoinPool.ManagedBlocker {
     CompletableFuture<@Nullable Void> givenUp = new CompletableFuture<>();
     CompletableFuture<?> unused =
         CompletableFuture.anyOf(future, givenUp)
-            .handle(
-                (result, failure) -> {
-                  done.countDown();
-                  return true;
-                });
+            .handle((result, failure) -> {
+              done.countDown();
+              return true;
+            });
     try {
       // The pool may start a spare thread, since the future may depend on one of its tasks.
       ForkJoinPool.managedBlock(this);

@@ -22,9 +22,8 @@ public final class JvmExit {
   public static boolean blocks(Thread thread) {
     return hasBegun()
         && Arrays.stream(thread.getStackTrace())
-            .anyMatch(
-                frame ->
-                    frame.getClassName().equals("java.lang.Shutdown")
-                        && frame.getMethodName().equals("exit"));
+            .anyMatch(frame ->
+                frame.getClassName().equals("java.lang.Shutdown")
+                    && frame.getMethodName().equals("exit"));
   }
 }

@@ -26,13 +26,12 @@ record CacheHealth(Informer informer, Duration maxAge) {
   private Optional<Problem> problem(ReplicaStatus status) {
     return status
         .trouble()
-        .or(
-            () ->
-                status
-                    .state()
-                    .map(ReplicaStatus.State::age)
-                    .filter(age -> age.compareTo(maxAge) > 0)
-                    .map(age -> "it is " + age.toSeconds() + " s old, the limit is " + maxAge))
+        .or(() ->
+            status
+                .state()
+                .map(ReplicaStatus.State::age)
+                .filter(age -> age.compareTo(maxAge) > 0)
+                .map(age -> "it is " + age.toSeconds() + " s old, the limit is " + maxAge))
         .map(cause -> new Problem(STEP, 1, cause));
   }
 
@@ -50,8 +49,7 @@ record CacheHealth(Informer informer, Duration maxAge) {
     ReplicaStatus status = informer.status();
     return problem(status)
         .map(Problem::toString)
-        .or(
-            () ->
-                status.state().isEmpty() ? Optional.of("the cache is loading") : Optional.empty());
+        .or(() ->
+            status.state().isEmpty() ? Optional.of("the cache is loading") : Optional.empty());
   }
 }

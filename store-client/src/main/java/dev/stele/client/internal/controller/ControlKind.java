@@ -43,11 +43,10 @@ public final class ControlKind {
   static <T> CompletableFuture<T> write(Facts facts, Supplier<CompletableFuture<T>> write) {
     return write
         .get()
-        .exceptionallyCompose(
-            failure ->
-                isMissing(ApplicationCode.unwrap(failure))
-                    ? ensure(facts).thenCompose(made -> write.get())
-                    : ClientFuture.failed(failure));
+        .exceptionallyCompose(failure ->
+            isMissing(ApplicationCode.unwrap(failure))
+                ? ensure(facts).thenCompose(made -> write.get())
+                : ClientFuture.failed(failure));
   }
 
   static boolean isMissing(Throwable failure) {
@@ -62,10 +61,9 @@ public final class ControlKind {
             KindPolicy.json().withMaxBodyBytes(MAX_BODY_BYTES),
             Expect.absent())
         .thenApply(made -> true)
-        .exceptionallyCompose(
-            failure ->
-                ApplicationCode.unwrap(failure) instanceof AlreadyExistsException
-                    ? ClientFuture.completed(false)
-                    : ClientFuture.failed(failure));
+        .exceptionallyCompose(failure ->
+            ApplicationCode.unwrap(failure) instanceof AlreadyExistsException
+                ? ClientFuture.completed(false)
+                : ClientFuture.failed(failure));
   }
 }

@@ -140,12 +140,11 @@ final class ControllerTerm<T> {
         .confirm()
         .thenCompose(confirmed -> context.informer().atLeast(mandate.token()))
         .thenAccept(this::open)
-        .whenComplete(
-            (opened, failure) -> {
-              if (failure != null) {
-                end(failure, false);
-              }
-            });
+        .whenComplete((opened, failure) -> {
+          if (failure != null) {
+            end(failure, false);
+          }
+        });
     return over;
   }
 
@@ -378,15 +377,14 @@ final class ControllerTerm<T> {
             "read the key " + name,
             () -> mandate.facts().raw().get(key(name), ReadMode.linearizable()),
             failure -> failure instanceof WrongEpochException || isEnding())
-        .whenComplete(
-            (got, failure) -> {
-              if (failure == null) {
-                synchronized (this) {
-                  states.read(name, got.info().revision());
-                }
-              }
-              again(name, failure);
-            });
+        .whenComplete((got, failure) -> {
+          if (failure == null) {
+            synchronized (this) {
+              states.read(name, got.info().revision());
+            }
+          }
+          again(name, failure);
+        });
   }
 
   private FactKey<T> key(String name) {
@@ -589,12 +587,11 @@ final class ControllerTerm<T> {
   private void checkLeader(@Nullable Throwable fenced) {
     mandate
         .isOver()
-        .thenAccept(
-            isOver -> {
-              if (isOver) {
-                end(fenced, true);
-              }
-            });
+        .thenAccept(isOver -> {
+          if (isOver) {
+            end(fenced, true);
+          }
+        });
   }
 
   private void pollAll() {

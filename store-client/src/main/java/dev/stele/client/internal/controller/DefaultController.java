@@ -296,16 +296,15 @@ final class DefaultController<T> extends Component implements Controller {
       }
       CompletableFuture<?> read =
           leads() ? ClientFuture.completed(true) : count.read().thenAccept(this::compareKeys);
-      read.whenComplete(
-          (info, failure) -> {
-            countChecked = true;
-            // Holding a lease does not need the permission to read it.
-            if (failure != null && ApplicationCode.unwrap(failure) instanceof ForbiddenException) {
-              forgetLeader();
-            } else {
-              controller.context.time().schedule(Campaign.CAMPAIGN_PAUSE_NANOS, this::checkCount);
-            }
-          });
+      read.whenComplete((info, failure) -> {
+        countChecked = true;
+        // Holding a lease does not need the permission to read it.
+        if (failure != null && ApplicationCode.unwrap(failure) instanceof ForbiddenException) {
+          forgetLeader();
+        } else {
+          controller.context.time().schedule(Campaign.CAMPAIGN_PAUSE_NANOS, this::checkCount);
+        }
+      });
     }
 
     private void compareKeys(Optional<LeaseInfo> lease) {
@@ -350,11 +349,10 @@ final class DefaultController<T> extends Component implements Controller {
           refusal()
               .or(status::trouble)
               .or(() -> keys.problems().stream().findFirst().map(Problem::toString))
-              .or(
-                  () ->
-                      countChecked || status.state() != ElectorState.CAMPAIGNING
-                          ? Optional.empty()
-                          : Optional.of("it has not read its lease yet"));
+              .or(() ->
+                  countChecked || status.state() != ElectorState.CAMPAIGNING
+                      ? Optional.empty()
+                      : Optional.of("it has not read its lease yet"));
       return new ElectorStatus(status.state(), status.token(), trouble);
     }
 

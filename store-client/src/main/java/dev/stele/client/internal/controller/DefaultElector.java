@@ -47,15 +47,14 @@ final class DefaultElector extends Component implements Elector {
     }
     client
         .connectionStatus()
-        .thenAccept(
-            status -> {
-              if (status.isConnected()) {
-                steps.succeeded(REACH);
-              } else if (!isClosed()) {
-                steps.failed(REACH, status.problem().orElse(status.state().name()));
-              }
-              probeRegularly(client, time);
-            });
+        .thenAccept(status -> {
+          if (status.isConnected()) {
+            steps.succeeded(REACH);
+          } else if (!isClosed()) {
+            steps.failed(REACH, status.problem().orElse(status.state().name()));
+          }
+          probeRegularly(client, time);
+        });
   }
 
   @Override

@@ -154,10 +154,9 @@ final class DefaultPass<T> implements Pass<T> {
     check();
     EffectLog log = spec.effects().orElseThrow(DefaultPass::noEffects);
     Fact<T> wanted =
-        fact.orElseThrow(
-            () ->
-                new IllegalStateException(
-                    "cannot run an effect for " + key + ": the fact does not exist"));
+        fact.orElseThrow(() ->
+            new IllegalStateException(
+                "cannot run an effect for " + key + ": the fact does not exist"));
     try {
       return new PassEffects(log, view, writes).run(wanted, action, identity, effect);
     } catch (RecreatedException e) {

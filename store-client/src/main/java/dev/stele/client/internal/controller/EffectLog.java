@@ -110,16 +110,15 @@ final class EffectLog {
     FactKey<String> key = key(name, action);
     return facts
         .get(key)
-        .thenCompose(
-            got -> {
-              Optional<Entry> entry = got.fact().map(fact -> Entry.parse(fact.body()));
-              if (entry.filter(open -> open.state() == State.OPEN).isEmpty()) {
-                return ClientFuture.completed(false);
-              }
-              State state = seen == Seen.DONE ? State.DONE : State.NOT_DONE;
-              return facts
-                  .put(key, entry.get().as(state).body(), Expect.unchanged(got))
-                  .thenApply(written -> true);
-            });
+        .thenCompose(got -> {
+          Optional<Entry> entry = got.fact().map(fact -> Entry.parse(fact.body()));
+          if (entry.filter(open -> open.state() == State.OPEN).isEmpty()) {
+            return ClientFuture.completed(false);
+          }
+          State state = seen == Seen.DONE ? State.DONE : State.NOT_DONE;
+          return facts
+              .put(key, entry.get().as(state).body(), Expect.unchanged(got))
+              .thenApply(written -> true);
+        });
   }
 }

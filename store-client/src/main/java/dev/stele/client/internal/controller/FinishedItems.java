@@ -115,20 +115,19 @@ final class FinishedItems {
     }
     ClientFuture.completed(informer.view())
         .thenCompose(this::clean)
-        .whenComplete(
-            (complete, failure) -> {
-              if (failure != null || !complete) {
-                recountNanos = setting.time().nanoTime();
-              }
-              if (ended.getAsBoolean()) {
-                setting.steps().forget(STEP);
-              } else if (failure == null) {
-                setting.steps().succeeded(STEP);
-              } else {
-                setting.steps().failed(STEP, ApplicationCode.unwrap(failure));
-              }
-              running.set(false);
-            });
+        .whenComplete((complete, failure) -> {
+          if (failure != null || !complete) {
+            recountNanos = setting.time().nanoTime();
+          }
+          if (ended.getAsBoolean()) {
+            setting.steps().forget(STEP);
+          } else if (failure == null) {
+            setting.steps().succeeded(STEP);
+          } else {
+            setting.steps().failed(STEP, ApplicationCode.unwrap(failure));
+          }
+          running.set(false);
+        });
   }
 
   /** Completes with false if another writer came between. */
@@ -188,10 +187,9 @@ final class FinishedItems {
       return ClientFuture.completed(true);
     }
     return ItemRemoval.prepare(facts, setting.pool(), floor)
-        .thenApply(
-            it ->
-                it.orElseThrow(
-                    () -> new IllegalStateException("keepFinished needs a pool of listed items")))
+        .thenApply(it ->
+            it.orElseThrow(
+                () -> new IllegalStateException("keepFinished needs a pool of listed items")))
         .thenCompose(it -> it.delete(expired.stream().filter(it::isFinished).toList()));
   }
 
@@ -202,21 +200,19 @@ final class FinishedItems {
     }
     quotaAsked = true;
     return ClaimQuota.read(facts)
-        .thenApply(
-            read -> {
-              quota = read;
-              askAgainNanos = now;
-              return true;
-            })
-        .exceptionallyCompose(
-            failure -> {
-              if (quota.isFull(size) || !ClaimQuota.isForbidden(failure)) {
-                return ClientFuture.failed(failure);
-              }
-              // A small pool needs no permission to read the quota.
-              askAgainNanos = now + FORBIDDEN_NANOS;
-              return ClientFuture.completed(true);
-            });
+        .thenApply(read -> {
+          quota = read;
+          askAgainNanos = now;
+          return true;
+        })
+        .exceptionallyCompose(failure -> {
+          if (quota.isFull(size) || !ClaimQuota.isForbidden(failure)) {
+            return ClientFuture.failed(failure);
+          }
+          // A small pool needs no permission to read the quota.
+          askAgainNanos = now + FORBIDDEN_NANOS;
+          return ClientFuture.completed(true);
+        });
   }
 
   /** Lets other clients remove this pool's finished items, also after its workers have stopped. */
@@ -230,12 +226,11 @@ final class FinishedItems {
         .then(floor.raiseTo(0))
         .commit()
         .thenApply(result -> true)
-        .exceptionallyCompose(
-            failure ->
-                ApplicationCode.unwrap(failure) instanceof LimitExceededException
-                        || ClaimQuota.isForbidden(failure)
-                    ? ClientFuture.completed(true)
-                    : ClientFuture.failed(failure));
+        .exceptionallyCompose(failure ->
+            ApplicationCode.unwrap(failure) instanceof LimitExceededException
+                    || ClaimQuota.isForbidden(failure)
+                ? ClientFuture.completed(true)
+                : ClientFuture.failed(failure));
   }
 
   private CompletableFuture<Boolean> makeRoom(int size, int retired) {
@@ -249,11 +244,10 @@ final class FinishedItems {
     sizeBefore = size;
     return known
         .list("")
-        .exceptionallyCompose(
-            failure ->
-                ClaimQuota.isForbidden(failure)
-                    ? known.list(setting.pool() + "/")
-                    : ClientFuture.failed(failure))
+        .exceptionallyCompose(failure ->
+            ClaimQuota.isForbidden(failure)
+                ? known.list(setting.pool() + "/")
+                : ClientFuture.failed(failure))
         .thenCompose(claims -> known.makeRoom(claims, Set.of(setting.pool()), Set.of()));
   }
 }

@@ -235,13 +235,12 @@ final class KeyFeed {
       int shard = context.spec().shardOf(name.apply(item));
       byShard.computeIfAbsent(shard, first -> new ArrayList<>()).add(item);
     }
-    byShard.forEach(
-        (shard, own) -> {
-          ControllerTerm<?> term = to.get(shard);
-          if (term != null) {
-            receiver.accept(term, own);
-          }
-        });
+    byShard.forEach((shard, own) -> {
+      ControllerTerm<?> term = to.get(shard);
+      if (term != null) {
+        receiver.accept(term, own);
+      }
+    });
   }
 
   void interruptHungSweep() {

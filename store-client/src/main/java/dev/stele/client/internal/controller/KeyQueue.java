@@ -202,10 +202,9 @@ class KeyQueue<K> {
     entries.values().removeIf(entry -> !entry.taken);
     entries
         .values()
-        .forEach(
-            entry -> {
-              entry.lane = null;
-              entry.failures = 0;
-            });
+        .forEach(entry -> {
+          entry.lane = null;
+          entry.failures = 0;
+        });
   }
 }

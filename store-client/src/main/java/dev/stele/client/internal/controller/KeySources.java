@@ -240,18 +240,17 @@ final class KeySources {
     Set<String> valid = new LinkedHashSet<>();
     AtomicReference<RuntimeException> invalid = new AtomicReference<>();
     Throwable failure =
-        ApplicationCode.run(
-            () -> {
-              for (String name : Objects.requireNonNullElse(code.call(), Set.<String>of())) {
-                try {
-                  if (isOurs(Objects.requireNonNull(name, "a name is null"))) {
-                    valid.add(FactKey.of(kind, name).name());
-                  }
-                } catch (RuntimeException e) {
-                  invalid.set(e);
-                }
+        ApplicationCode.run(() -> {
+          for (String name : Objects.requireNonNullElse(code.call(), Set.<String>of())) {
+            try {
+              if (isOurs(Objects.requireNonNull(name, "a name is null"))) {
+                valid.add(FactKey.of(kind, name).name());
               }
-            });
+            } catch (RuntimeException e) {
+              invalid.set(e);
+            }
+          }
+        });
     return new Names(valid, failure == null ? invalid.get() : failure, failure == null);
   }
 

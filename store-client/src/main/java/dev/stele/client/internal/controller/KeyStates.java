@@ -207,11 +207,10 @@ final class KeyStates {
   void reached(long revision) {
     states
         .values()
-        .removeIf(
-            state -> {
-              state.needs = state.needs <= revision ? 0 : state.needs;
-              return state.isEmpty();
-            });
+        .removeIf(state -> {
+          state.needs = state.needs <= revision ? 0 : state.needs;
+          return state.isEmpty();
+        });
   }
 
   int size() {
@@ -224,9 +223,8 @@ final class KeyStates {
 
   List<Trouble> failing() {
     return states.entrySet().stream()
-        .filter(
-            entry ->
-                entry.getValue().unreadable || entry.getValue().inRow() >= ControllerStatus.FAILING)
+        .filter(entry ->
+            entry.getValue().unreadable || entry.getValue().inRow() >= ControllerStatus.FAILING)
         .limit(ControllerStatus.MAX_LISTED)
         .map(entry -> trouble(entry.getKey(), entry.getValue(), entry.getValue().failure))
         .toList();

@@ -35,13 +35,12 @@ public final class Leaders {
     Objects.requireNonNull(listener, "listener");
     FactKey<LeaseHolding> key = key(lease);
     Informer informer = informers.ofKey(key);
-    informer.listen(
-        changes ->
-            listener.accept(
-                changes.stream()
-                    .findAny()
-                    .flatMap(change -> change.after(key.kind()))
-                    .map(Leaders::info)));
+    informer.listen(changes ->
+        listener.accept(
+            changes.stream()
+                .findAny()
+                .flatMap(change -> change.after(key.kind()))
+                .map(Leaders::info)));
     return new Follower(key, informer);
   }
 

@@ -72,12 +72,11 @@ record MemberSpec(
     }
     MemberSpec spec = new MemberSpec(next, reportVersion, healthVersion, endpointVersion + 1);
     spec.endpoints()
-        .forEach(
-            (key, endpoint) -> {
-              Names.name("the service", endpoint.service());
-              Names.name("an endpoint's service/instance", key.name());
-              checkAddress(endpoint.address());
-            });
+        .forEach((key, endpoint) -> {
+          Names.name("the service", endpoint.service());
+          Names.name("an endpoint's service/instance", key.name());
+          checkAddress(endpoint.address());
+        });
     return spec;
   }
 

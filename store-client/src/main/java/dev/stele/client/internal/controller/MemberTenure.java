@@ -109,11 +109,10 @@ final class MemberTenure implements Tenure {
       CompletableFuture<T> request,
       Class<? extends Throwable> type,
       Supplier<CompletableFuture<T>> instead) {
-    return request.exceptionallyCompose(
-        failure ->
-            type.isInstance(ApplicationCode.unwrap(failure))
-                ? instead.get()
-                : ClientFuture.failed(failure));
+    return request.exceptionallyCompose(failure ->
+        type.isInstance(ApplicationCode.unwrap(failure))
+            ? instead.get()
+            : ClientFuture.failed(failure));
   }
 
   /** The requests that lead to one registration. */
@@ -160,12 +159,11 @@ final class MemberTenure implements Tenure {
     private CompletableFuture<Registered> registerOver(StoreClient store, LeaseGrant grant) {
       steps.succeeded(NAME);
       return register(store)
-          .whenComplete(
-              (registered, failure) -> {
-                if (failure != null) {
-                  CompletableFuture<?> unused = store.leases().release(grant.lease());
-                }
-              });
+          .whenComplete((registered, failure) -> {
+            if (failure != null) {
+              CompletableFuture<?> unused = store.leases().release(grant.lease());
+            }
+          });
     }
 
     private CompletableFuture<Registered> register(StoreClient store) {
@@ -202,12 +200,11 @@ final class MemberTenure implements Tenure {
         return ClientFuture.failed(e);
       }
       CompletableFuture<?> unused =
-          result.whenComplete(
-              (lease, failure) -> {
-                if (!sent.isDone()) {
-                  sent.cancel(true);
-                }
-              });
+          result.whenComplete((lease, failure) -> {
+            if (!sent.isDone()) {
+              sent.cancel(true);
+            }
+          });
       return sent;
     }
 

@@ -206,13 +206,12 @@ final class MemberTerm {
         CompletableFuture<?> unused =
             steps
                 .retry(step, this::attempt, failure -> !isLive())
-                .thenAccept(
-                    accepted -> {
-                      written = accepted;
-                      busy.set(false);
-                      sync();
-                      owner.progressed();
-                    });
+                .thenAccept(accepted -> {
+                  written = accepted;
+                  busy.set(false);
+                  sync();
+                  owner.progressed();
+                });
       }
     }
 
@@ -222,15 +221,14 @@ final class MemberTerm {
       return write
           .apply(spec)
           .thenApply(accepted -> accepted ? version.applyAsLong(spec) : written)
-          .whenComplete(
-              (stored, failure) -> {
-                Throwable cause = failure == null ? null : ApplicationCode.unwrap(failure);
-                boolean isLatest = version.applyAsLong(spec) == version.applyAsLong(owner.wanted());
-                // The next incarnation writes what a lost lease could not.
-                if (cause != null && isLatest && !Campaign.isGone(cause)) {
-                  owner.failed(cause);
-                }
-              });
+          .whenComplete((stored, failure) -> {
+            Throwable cause = failure == null ? null : ApplicationCode.unwrap(failure);
+            boolean isLatest = version.applyAsLong(spec) == version.applyAsLong(owner.wanted());
+            // The next incarnation writes what a lost lease could not.
+            if (cause != null && isLatest && !Campaign.isGone(cause)) {
+              owner.failed(cause);
+            }
+          });
     }
   }
 }

@@ -170,18 +170,17 @@ final class PoolItem implements Job {
         .facts()
         .history(key(), RECENT)
         .thenApply(page -> evidence(page.changes()))
-        .whenComplete(
-            (reason, failure) -> {
-              if (failure != null) {
-                Throwable cause = ApplicationCode.unwrap(failure);
-                log().log(subject("cannot count the lost owners of") + ", and runs it: " + cause);
-              }
-              if (failure == null && reason.isPresent()) {
-                giveUp(reason.get());
-              } else {
-                runInSlot();
-              }
-            });
+        .whenComplete((reason, failure) -> {
+          if (failure != null) {
+            Throwable cause = ApplicationCode.unwrap(failure);
+            log().log(subject("cannot count the lost owners of") + ", and runs it: " + cause);
+          }
+          if (failure == null && reason.isPresent()) {
+            giveUp(reason.get());
+          } else {
+            runInSlot();
+          }
+        });
   }
 
   /** Why to give the item up, judging by its owners since it was added or last retired. */
@@ -349,17 +348,16 @@ final class PoolItem implements Job {
     setting
         .steps()
         .retry("record the failure of item " + item(), () -> record(key, body), this::endsRecord)
-        .whenComplete(
-            (written, failure) -> {
-              boolean retire = failure == null || isInvalid(ApplicationCode.unwrap(failure));
-              if (retire) {
-                setting.givenUp().incrementAndGet();
-                owner.gaveUp(reason);
-                String where = failure == null ? "see " + key : "the store rejected " + key;
-                log().setCause(failure).log(subject("gives up") + " (" + where + "): " + reason);
-              }
-              end(retire);
-            });
+        .whenComplete((written, failure) -> {
+          boolean retire = failure == null || isInvalid(ApplicationCode.unwrap(failure));
+          if (retire) {
+            setting.givenUp().incrementAndGet();
+            owner.gaveUp(reason);
+            String where = failure == null ? "see " + key : "the store rejected " + key;
+            log().setCause(failure).log(subject("gives up") + " (" + where + "): " + reason);
+          }
+          end(retire);
+        });
   }
 
   private CompletableFuture<?> record(FactKey<String> key, String body) {
@@ -405,18 +403,17 @@ final class PoolItem implements Job {
                 Campaign.isGone(failure)
                     || failure instanceof CompareFailedException
                     || (!retire && owner.isEnding()))
-        .whenComplete(
-            (revision, failure) -> {
-              if (retire && failure != null) {
-                log()
-                    .log(
-                        subject("finished")
-                            + " but no longer owns it; unless an earlier request retired it, it"
-                            + " will run again: "
-                            + ApplicationCode.unwrap(failure));
-              }
-              owner.settled(this);
-            });
+        .whenComplete((revision, failure) -> {
+          if (retire && failure != null) {
+            log()
+                .log(
+                    subject("finished")
+                        + " but no longer owns it; unless an earlier request retired it, it"
+                        + " will run again: "
+                        + ApplicationCode.unwrap(failure));
+          }
+          owner.settled(this);
+        });
   }
 
   private Log.Entry log() {

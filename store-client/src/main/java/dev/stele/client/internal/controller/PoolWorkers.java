@@ -320,11 +320,10 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       return setting
           .claims()
           .takeover(chosen.key(), chosen.body().epoch(), term.lease())
-          .exceptionallyCompose(
-              failure ->
-                  ApplicationCode.unwrap(failure) instanceof RefusedException
-                      ? setting.claims().next(setting.pool(), term.lease())
-                      : ClientFuture.failed(failure));
+          .exceptionallyCompose(failure ->
+              ApplicationCode.unwrap(failure) instanceof RefusedException
+                  ? setting.claims().next(setting.pool(), term.lease())
+                  : ClientFuture.failed(failure));
     }
 
     private boolean isAnswer(Throwable failure) {

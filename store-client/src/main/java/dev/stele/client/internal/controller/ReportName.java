@@ -61,12 +61,11 @@ final class ReportName {
         .filter(other -> !(elected && other.elected && other.spec.name().equals(spec.name())))
         .filter(other -> (other.spec.shards() == 0) == (spec.shards() == 0))
         .findAny()
-        .map(
-            other ->
-                "the controller "
-                    + other.spec.name()
-                    + " is also named "
-                    + watcher
-                    + ": give each controller its own watcher name");
+        .map(other ->
+            "the controller "
+                + other.spec.name()
+                + " is also named "
+                + watcher
+                + ": give each controller its own watcher name");
   }
 }

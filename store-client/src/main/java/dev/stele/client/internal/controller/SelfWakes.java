@@ -222,11 +222,8 @@ final class SelfWakes {
   /** Forgets the keys whose writes have all been delivered and reconciled. */
   void expire(long now) {
     keys.values()
-        .removeIf(
-            key ->
-                !key.running
-                    && (key.failed || !key.ownChange)
-                    && now - key.endedNanos > KEEP_NANOS);
+        .removeIf(key ->
+            !key.running && (key.failed || !key.ownChange) && now - key.endedNanos > KEEP_NANOS);
   }
 
   /** The keys that are slowed. */

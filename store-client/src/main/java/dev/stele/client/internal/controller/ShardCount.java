@@ -46,11 +46,10 @@ final class ShardCount {
   CompletableFuture<Optional<LeaseInfo>> read() {
     return leases
         .get(lease)
-        .thenApply(
-            info -> {
-              info.ifPresentOrElse(held -> check(held.holder()), () -> steps.succeeded(step));
-              return info;
-            });
+        .thenApply(info -> {
+          info.ifPresentOrElse(held -> check(held.holder()), () -> steps.succeeded(step));
+          return info;
+        });
   }
 
   private void check(String holder) {
@@ -80,15 +79,14 @@ final class ShardCount {
     return leases
         .grant(lease, LeaseOptions.ttl(ttl).holder(count + SHARDS))
         .thenCompose(grant -> adoptUnlessRefused(grant.lease()))
-        .exceptionallyCompose(
-            failure -> {
-              if (ApplicationCode.unwrap(failure) instanceof LeaseHeldException held
-                  && held.token() != 0) {
-                check(held.holder());
-                return adoptUnlessRefused(new LeaseRef(lease, held.token()));
-              }
-              return ClientFuture.failed(failure);
-            });
+        .exceptionallyCompose(failure -> {
+          if (ApplicationCode.unwrap(failure) instanceof LeaseHeldException held
+              && held.token() != 0) {
+            check(held.holder());
+            return adoptUnlessRefused(new LeaseRef(lease, held.token()));
+          }
+          return ClientFuture.failed(failure);
+        });
   }
 
   private CompletableFuture<Optional<LeaseHandle>> adoptUnlessRefused(LeaseRef ref) {

@@ -67,9 +67,8 @@ record ShardRoster(Map<String, LeaseHolding> offers, Map<Integer, String> holder
   boolean allAskFor(Duration ttl) {
     return members().containsAll(holders.values())
         && offers.values().stream()
-            .allMatch(
-                lease ->
-                    lease.getTtlMillis() == ttl.toMillis()
-                        && KeyConflicts.isSelection(lease.getMetadata()));
+            .allMatch(lease ->
+                lease.getTtlMillis() == ttl.toMillis()
+                    && KeyConflicts.isSelection(lease.getMetadata()));
   }
 }

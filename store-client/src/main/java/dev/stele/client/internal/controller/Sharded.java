@@ -104,13 +104,12 @@ final class Sharded implements DefaultController.Runs {
   public void begin() {
     keys.begin();
     Informer leases = leaseCache.informer();
-    leases.listen(
-        changes -> {
-          roster = ShardRoster.of(leases.view(), context.spec().lease(), context.spec().shards());
-          keys.compare(roster.metadata());
-          join();
-          rebalance();
-        });
+    leases.listen(changes -> {
+      roster = ShardRoster.of(leases.view(), context.spec().lease(), context.spec().shards());
+      keys.compare(roster.metadata());
+      join();
+      rebalance();
+    });
     context.informer().atLeast(0).thenRun(this::join);
     member.begin();
     tick();
@@ -167,15 +166,14 @@ final class Sharded implements DefaultController.Runs {
     }
     ClientFuture.completed(election.ttl())
         .thenCompose(count::join)
-        .whenComplete(
-            (lease, failure) -> {
-              if (failure == null) {
-                steps.succeeded(JOIN);
-              } else if (!closing) {
-                steps.failed(JOIN, ApplicationCode.unwrap(failure));
-              }
-              joined(failure == null ? lease.orElse(null) : null);
-            });
+        .whenComplete((lease, failure) -> {
+          if (failure == null) {
+            steps.succeeded(JOIN);
+          } else if (!closing) {
+            steps.failed(JOIN, ApplicationCode.unwrap(failure));
+          }
+          joined(failure == null ? lease.orElse(null) : null);
+        });
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
@@ -363,11 +361,10 @@ final class Sharded implements DefaultController.Runs {
       }
       campaign
           .stop()
-          .thenRun(
-              () -> {
-                shards.remove(number, this);
-                rebalance();
-              });
+          .thenRun(() -> {
+            shards.remove(number, this);
+            rebalance();
+          });
     }
 
     /** A term also ends with the lease of the count. */

@@ -111,12 +111,11 @@ final class TtlChange {
       CompletableFuture<?> unused =
           leases
               .renew(group.ref())
-              .whenComplete(
-                  (left, failure) -> {
-                    if (failure != null && Campaign.isGone(ApplicationCode.unwrap(failure))) {
-                      group.stopRenewing();
-                    }
-                  });
+              .whenComplete((left, failure) -> {
+                if (failure != null && Campaign.isGone(ApplicationCode.unwrap(failure))) {
+                  group.stopRenewing();
+                }
+              });
     }
   }
 
@@ -136,12 +135,11 @@ final class TtlChange {
     CompletableFuture<?> unused =
         leases
             .get(lease)
-            .thenCompose(
-                info ->
-                    // A queued process without shards would get the lease.
-                    info.filter(it -> it.lease().equals(group.ref()) && it.waiters() == 0).isEmpty()
-                        ? ClientFuture.completed(true)
-                        : replace(group))
+            .thenCompose(info ->
+                // A queued process without shards would get the lease.
+                info.filter(it -> it.lease().equals(group.ref()) && it.waiters() == 0).isEmpty()
+                    ? ClientFuture.completed(true)
+                    : replace(group))
             .whenComplete((done, failure) -> replacing.set(false));
   }
 
@@ -152,27 +150,21 @@ final class TtlChange {
             .mapToObj(shard -> leases.acquire(ShardRoster.shardLease(lease, shard), options))
             .toList();
     return ClientFuture.all(shards)
-        .thenCompose(
-            all ->
-                shards.stream().allMatch(shard -> shard.join().state() == LeaseState.HELD)
-                    ? leases
-                        .release(group.ref())
-                        .thenRun(group::stopRenewing)
-                        .thenApply(done -> true)
-                    : ClientFuture.completed(false))
-        .whenComplete(
-            (released, failure) -> {
-              // A release that may still be in flight must not find the shards at work.
-              boolean unknown =
-                  failure != null
-                      && ApplicationCode.unwrap(failure) instanceof OutcomeUnknownException;
-              for (CompletableFuture<LeaseHandle> shard : shards) {
-                CompletableFuture<?> unused =
-                    unknown
-                        ? shard.thenAccept(LeaseHandle::stopRenewing)
-                        : shard.thenCompose(LeaseHandle::release);
-              }
-            });
+        .thenCompose(all ->
+            shards.stream().allMatch(shard -> shard.join().state() == LeaseState.HELD)
+                ? leases.release(group.ref()).thenRun(group::stopRenewing).thenApply(done -> true)
+                : ClientFuture.completed(false))
+        .whenComplete((released, failure) -> {
+          // A release that may still be in flight must not find the shards at work.
+          boolean unknown =
+              failure != null && ApplicationCode.unwrap(failure) instanceof OutcomeUnknownException;
+          for (CompletableFuture<LeaseHandle> shard : shards) {
+            CompletableFuture<?> unused =
+                unknown
+                    ? shard.thenAccept(LeaseHandle::stopRenewing)
+                    : shard.thenCompose(LeaseHandle::release);
+          }
+        });
   }
 
   List<Problem> problems() {

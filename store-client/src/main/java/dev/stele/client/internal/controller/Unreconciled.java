@@ -179,13 +179,12 @@ final class Unreconciled {
   /** The keys that nothing else may queue, each with the revision that it must see. */
   Map<String, Long> takeWakes() {
     Map<String, Long> wakes = new HashMap<>();
-    open.forEach(
-        (name, key) -> {
-          if (key.needsWake) {
-            key.needsWake = false;
-            wakes.put(name, key.last);
-          }
-        });
+    open.forEach((name, key) -> {
+      if (key.needsWake) {
+        key.needsWake = false;
+        wakes.put(name, key.last);
+      }
+    });
     return wakes;
   }
 

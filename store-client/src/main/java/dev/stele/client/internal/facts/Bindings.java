@@ -29,19 +29,18 @@ public final class Bindings {
     }
     // The end of a lease changes its facts, and the store checks the revision first. So only a
     // handover leads to a rejected token.
-    return put.exceptionallyCompose(
-        failure -> {
-          if (!(cause(failure) instanceof FencedException fenced
-              && fenced.field().equals(Optional.of("lease")))) {
-            return put;
-          }
-          // Without a newer token, the lease has just ended, and the store now reports the
-          // conflict.
-          return current(facts, lease.get())
-              .thenApply(Optional::of)
-              .thenCompose(
-                  now -> now.equals(lease) ? send.apply(options) : put(facts, expect, now, send));
-        });
+    return put.exceptionallyCompose(failure -> {
+      if (!(cause(failure) instanceof FencedException fenced
+          && fenced.field().equals(Optional.of("lease")))) {
+        return put;
+      }
+      // Without a newer token, the lease has just ended, and the store now reports the
+      // conflict.
+      return current(facts, lease.get())
+          .thenApply(Optional::of)
+          .thenCompose(
+              now -> now.equals(lease) ? send.apply(options) : put(facts, expect, now, send));
+    });
   }
 
   /**
@@ -51,9 +50,8 @@ public final class Bindings {
   public static CompletableFuture<LeaseRef> current(FactReader facts, LeaseRef bound) {
     return facts
         .get(Keys.raw("lease/" + bound.name()))
-        .thenApply(
-            got ->
-                got.fact().map(it -> new LeaseRef(bound.name(), it.modRevision())).orElse(bound));
+        .thenApply(got ->
+            got.fact().map(it -> new LeaseRef(bound.name(), it.modRevision())).orElse(bound));
   }
 
   static Throwable cause(Throwable failure) {

@@ -190,12 +190,11 @@ public final class FactUpdates implements AutoCloseable {
             attempt
                 .read(facts)
                 .thenAccept(got -> write(attempt, got))
-                .exceptionally(
-                    failure -> {
-                      releaseQueue();
-                      finish(null, Bindings.cause(failure));
-                      return null;
-                    });
+                .exceptionally(failure -> {
+                  releaseQueue();
+                  finish(null, Bindings.cause(failure));
+                  return null;
+                });
       } catch (RuntimeException | Error e) {
         finish(null, e);
       }

@@ -137,21 +137,19 @@ final class DefaultLeaseHandle implements LeaseHandle {
                         "cannot notify the listeners of a lease because of a bug in this"
                             + " client"));
     Subscriber target = new Subscriber(listener, serialExecutor, new AtomicInteger());
-    renewer.execute(
-        () -> {
-          listeners.add(target);
-          deliver(target, announced);
-        });
+    renewer.execute(() -> {
+      listeners.add(target);
+      deliver(target, announced);
+    });
   }
 
   private void deliver(Subscriber target, LeaseStatus status) {
-    target.serialExecutor.postReplaceable(
-        () -> {
-          // A call that was delayed must not report a lost lease as held. The loss follows it.
-          if (status.state() == LeaseState.LOST || state() != LeaseState.LOST) {
-            guarded(() -> target.listener.onStatus(this, status));
-          }
-        });
+    target.serialExecutor.postReplaceable(() -> {
+      // A call that was delayed must not report a lost lease as held. The loss follows it.
+      if (status.state() == LeaseState.LOST || state() != LeaseState.LOST) {
+        guarded(() -> target.listener.onStatus(this, status));
+      }
+    });
   }
 
   /**
@@ -362,11 +360,10 @@ final class DefaultLeaseHandle implements LeaseHandle {
       Duration roundTrip = Duration.ofNanos(roundTripNanos);
       if (target.queued.get() < MAX_QUEUED_RENEWALS) {
         target.queued.incrementAndGet();
-        target.serialExecutor.post(
-            () -> {
-              target.queued.decrementAndGet();
-              guarded(() -> target.listener.onRenewed(this, roundTrip));
-            });
+        target.serialExecutor.post(() -> {
+          target.queued.decrementAndGet();
+          guarded(() -> target.listener.onRenewed(this, roundTrip));
+        });
       }
     }
   }

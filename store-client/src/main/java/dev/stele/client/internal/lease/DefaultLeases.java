@@ -179,13 +179,12 @@ public final class DefaultLeases implements Leases, AutoCloseable {
       long sinceNanos,
       Function<LeaseRef, CompletableFuture<LeaseChange>> giveBack) {
     LeaseDeadline deadline = new LeaseDeadline(scheduler, ttlMillis, sinceNanos);
-    return renewer.hold(
-        number -> {
-          DefaultLeaseHandle held =
-              new DefaultLeaseHandle(number, lease, deadline, renewer, calls, threads);
-          held.releaseBy(giveBack);
-          return held;
-        });
+    return renewer.hold(number -> {
+      DefaultLeaseHandle held =
+          new DefaultLeaseHandle(number, lease, deadline, renewer, calls, threads);
+      held.releaseBy(giveBack);
+      return held;
+    });
   }
 
   @Override
@@ -196,10 +195,9 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     return rpcClient
         .grants()
         .offer(
-            call.thenApply(
-                grant ->
-                    new LeaseGrant(
-                        grant.lease(), Duration.ofMillis(grant.ttlMillis()), grant.duplicate())),
+            call.thenApply(grant ->
+                new LeaseGrant(
+                    grant.lease(), Duration.ofMillis(grant.ttlMillis()), grant.duplicate())),
             () -> call.cancel(true),
             grant -> calls.release(grant.lease()));
   }

@@ -92,18 +92,17 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   /** Waits for this request. It is never stopped, so that its outcome is known. */
   LeaseAcquisition from(CompletableFuture<Grant> request) {
     handled =
-        request.whenComplete(
-            (grant, failure) -> {
-              if (failure != null) {
-                completeExceptionally(failure);
-              } else if (isDone()) {
-                end(grant.lease());
-              } else if (isEnough(grant.ttlMillis(), grant.sinceNanos()) && !isRenewalDue(grant)) {
-                hold(grant.lease(), grant.ttlMillis(), grant.sinceNanos());
-              } else {
-                renew(grant.lease(), true);
-              }
-            });
+        request.whenComplete((grant, failure) -> {
+          if (failure != null) {
+            completeExceptionally(failure);
+          } else if (isDone()) {
+            end(grant.lease());
+          } else if (isEnough(grant.ttlMillis(), grant.sinceNanos()) && !isRenewalDue(grant)) {
+            hold(grant.lease(), grant.ttlMillis(), grant.sinceNanos());
+          } else {
+            renew(grant.lease(), true);
+          }
+        });
     return this;
   }
 
@@ -139,18 +138,17 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     if (isDone()) {
       stop();
     }
-    renewal.whenComplete(
-        (ttlMillis, failure) -> {
-          if (isDone()) {
-            end(lease);
-          } else if (failure != null) {
-            completeExceptionally(ours ? leftBehind(lease, failure) : failure);
-          } else if (isEnough(ttlMillis, sent.answeredNanos()) || renewals == MAX_RENEWALS) {
-            hold(lease, ttlMillis, sent.answeredNanos());
-          } else {
-            renew(lease, ours);
-          }
-        });
+    renewal.whenComplete((ttlMillis, failure) -> {
+      if (isDone()) {
+        end(lease);
+      } else if (failure != null) {
+        completeExceptionally(ours ? leftBehind(lease, failure) : failure);
+      } else if (isEnough(ttlMillis, sent.answeredNanos()) || renewals == MAX_RENEWALS) {
+        hold(lease, ttlMillis, sent.answeredNanos());
+      } else {
+        renew(lease, ours);
+      }
+    });
   }
 
   /**

@@ -342,12 +342,11 @@ final class LeaseRenewer {
 
   /** Ends all leases and closes the stream. Any thread. */
   void close() {
-    execute(
-        () -> {
-          closed = true;
-          loseAll(LeaseLoss.CLIENT_CLOSED, "");
-          connection.close();
-        });
+    execute(() -> {
+      closed = true;
+      loseAll(LeaseLoss.CLIENT_CLOSED, "");
+      connection.close();
+    });
     connection.closeEndpoints();
   }
 

@@ -246,12 +246,11 @@ final class LockWait {
   private static void giveUp(CompletableFuture<?> request) {
     if (!request.cancel(true)) {
       CompletableFuture<?> unused =
-          request.thenAccept(
-              late -> {
-                if (late instanceof LeaseHandle lease) {
-                  lease.close();
-                }
-              });
+          request.thenAccept(late -> {
+            if (late instanceof LeaseHandle lease) {
+              lease.close();
+            }
+          });
     }
   }
 

@@ -120,15 +120,14 @@ public final class Locks {
 
   /** Logs, once per lock, that its waiters cannot reach the store. */
   public void reportOutage(Throwable cause) {
-    inUse.forEach(
-        (lease, lock) -> {
-          if (lock.turn.availablePermits() == 0) {
-            steps.failed(lock.step, cause);
-            if (!inUse.containsKey(lease)) {
-              steps.forget(lock.step);
-            }
-          }
-        });
+    inUse.forEach((lease, lock) -> {
+      if (lock.turn.availablePermits() == 0) {
+        steps.failed(lock.step, cause);
+        if (!inUse.containsKey(lease)) {
+          steps.forget(lock.step);
+        }
+      }
+    });
   }
 
   /**

@@ -171,11 +171,10 @@ public final class DefaultMembers implements Members {
   private static boolean matches(MemberQuery query, Member member) {
     boolean labelled =
         query.labels().entrySet().stream()
-            .allMatch(
-                wanted -> {
-                  String value = member.labels().get(wanted.getKey());
-                  return value != null && wanted.getValue().map(value::equals).orElse(true);
-                });
+            .allMatch(wanted -> {
+              String value = member.labels().get(wanted.getKey());
+              return value != null && wanted.getValue().map(value::equals).orElse(true);
+            });
     return labelled && (query.health().isEmpty() || query.health().contains(member.health()));
   }
 
@@ -344,9 +343,8 @@ public final class DefaultMembers implements Members {
     @Override
     public void onEnd(Optional<Throwable> cause) {
       completeExceptionally(
-          cause.orElseGet(
-              () ->
-                  new UnavailableException(Reason.NO_QUORUM, "the client is closed", null, null)));
+          cause.orElseGet(() ->
+              new UnavailableException(Reason.NO_QUORUM, "the client is closed", null, null)));
     }
   }
 }

@@ -75,11 +75,10 @@ final class HealthyEndpoints implements ServiceWatch {
         new Listener<>() {
           @Override
           public void onFacts(SortedMap<FactKey<T>, Fact<T>> facts, long at) {
-            whileOpen(
-                () -> {
-                  keep.accept(facts);
-                  announce(at);
-                });
+            whileOpen(() -> {
+              keep.accept(facts);
+              announce(at);
+            });
           }
 
           @Override
@@ -94,11 +93,10 @@ final class HealthyEndpoints implements ServiceWatch {
 
           @Override
           public void onEnd(Optional<Throwable> cause) {
-            whileOpen(
-                () -> {
-                  close();
-                  listener.onEnd(cause);
-                });
+            whileOpen(() -> {
+              close();
+              listener.onEnd(cause);
+            });
           }
         };
     Watch watch = PrefixCache.follow(watches, kind, prefix, source);

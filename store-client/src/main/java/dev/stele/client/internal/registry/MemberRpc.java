@@ -187,11 +187,10 @@ final class MemberRpc {
               .setAfter(query.after());
       query
           .labels()
-          .forEach(
-              (name, value) -> {
-                LabelMatch.Builder match = request.addLabelsBuilder().setName(name);
-                value.ifPresent(match::setValue);
-              });
+          .forEach((name, value) -> {
+            LabelMatch.Builder match = request.addLabelsBuilder().setName(name);
+            value.ifPresent(match::setValue);
+          });
       query.health().stream().sorted().forEach(health -> request.addHealth(health(health)));
       return request.build();
     }

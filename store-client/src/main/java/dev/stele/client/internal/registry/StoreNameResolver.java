@@ -135,11 +135,10 @@ final class StoreNameResolver extends NameResolver {
     pollWanted = false;
     polling = true;
     List<Endpoint> all = instances;
-    lookups.execute(
-        () -> {
-          ResolvedHosts found = ResolvedHosts.of(all, names);
-          context.execute(() -> found(found));
-        });
+    lookups.execute(() -> {
+      ResolvedHosts found = ResolvedHosts.of(all, names);
+      context.execute(() -> found(found));
+    });
   }
 
   private void found(ResolvedHosts hosts) {
@@ -221,11 +220,10 @@ final class StoreNameResolver extends NameResolver {
     @Override
     public void onEndpoints(Map<String, Endpoint> now, long revision) {
       List<Endpoint> all = List.copyOf(now.values());
-      context.execute(
-          () -> {
-            instances = all;
-            lookUp();
-          });
+      context.execute(() -> {
+        instances = all;
+        lookUp();
+      });
     }
 
     @Override

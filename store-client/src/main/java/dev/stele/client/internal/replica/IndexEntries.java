@@ -62,14 +62,13 @@ final class IndexEntries {
   private static byte[][] merged(byte[][] page, SortedMap<byte[], Boolean> changes) {
     TreeSet<byte[]> entries = new TreeSet<>(Arrays::compareUnsigned);
     entries.addAll(Arrays.asList(page));
-    changes.forEach(
-        (entry, isThere) -> {
-          if (isThere) {
-            entries.add(entry);
-          } else {
-            entries.remove(entry);
-          }
-        });
+    changes.forEach((entry, isThere) -> {
+      if (isThere) {
+        entries.add(entry);
+      } else {
+        entries.remove(entry);
+      }
+    });
     return entries.toArray(byte[][]::new);
   }
 

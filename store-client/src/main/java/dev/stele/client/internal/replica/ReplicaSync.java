@@ -116,13 +116,12 @@ final class ReplicaSync {
   }
 
   void begin() {
-    steps.post(
-        () -> {
-          copy.flatMap(DiskCopy::load).ifPresent(this::beginWithCopy);
-          checkForNewer();
-          startup.skipDuringOutage();
-          follow();
-        });
+    steps.post(() -> {
+      copy.flatMap(DiskCopy::load).ifPresent(this::beginWithCopy);
+      checkForNewer();
+      startup.skipDuringOutage();
+      follow();
+    });
   }
 
   private void beginWithCopy(DefaultReplicaView own) {
@@ -255,12 +254,11 @@ final class ReplicaSync {
           .schedule(
               delayNanos,
               () ->
-                  steps.post(
-                      () -> {
-                        if (wait == waits) {
-                          watch();
-                        }
-                      }));
+                  steps.post(() -> {
+                    if (wait == waits) {
+                      watch();
+                    }
+                  }));
     }
   }
 
@@ -321,12 +319,11 @@ final class ReplicaSync {
 
   /** Called when a watch has ended and delivered all its events. */
   void isOver(WatchApplier which, WatchStatus status) {
-    steps.post(
-        () -> {
-          if (which == follower && !closed) {
-            proceed(which, status);
-          }
-        });
+    steps.post(() -> {
+      if (which == follower && !closed) {
+        proceed(which, status);
+      }
+    });
   }
 
   private void proceed(WatchApplier over, WatchStatus status) {
@@ -382,25 +379,23 @@ final class ReplicaSync {
 
   /** Requests a progress notification, for when no selected fact changes. */
   void requestProgress() {
-    steps.post(
-        () -> {
-          Watch last = watch;
-          if (last != null) {
-            last.requestProgress();
-          }
-        });
+    steps.post(() -> {
+      Watch last = watch;
+      if (last != null) {
+        last.requestProgress();
+      }
+    });
   }
 
   /** Ends the watch and begins no other one. */
   void close() {
-    steps.post(
-        () -> {
-          closed = true;
-          Watch last = watch;
-          if (last != null) {
-            last.close();
-          }
-        });
+    steps.post(() -> {
+      closed = true;
+      Watch last = watch;
+      if (last != null) {
+        last.close();
+      }
+    });
   }
 
   /**
@@ -500,14 +495,13 @@ final class ReplicaSync {
       List<WatchEvent> events =
           batch.events().stream()
               .filter(event -> context.selection().has(event.key().utf8()))
-              .map(
-                  event ->
-                      new WatchEvent(
-                          event.type(),
-                          event.key(),
-                          event.revision(),
-                          event.fact().map(context.slim()::of),
-                          event.previous()))
+              .map(event ->
+                  new WatchEvent(
+                      event.type(),
+                      event.key(),
+                      event.revision(),
+                      event.fact().map(context.slim()::of),
+                      event.previous()))
               .toList();
       if (!events.isEmpty()) {
         sync.skipped.forEach(one -> one.applying(facts, events));

@@ -119,14 +119,13 @@ final class SharedReplicas {
 
     /** Delivers the newest state, possibly again. */
     void post() {
-      calls.postReplaceable(
-          () -> {
-            if (shared.newest != null) {
-              // In this order, a file's state never passes for the store's.
-              boolean starting = shared.replica.startup().isWaiting();
-              onState.show(Objects.requireNonNull(shared.newest), starting);
-            }
-          });
+      calls.postReplaceable(() -> {
+        if (shared.newest != null) {
+          // In this order, a file's state never passes for the store's.
+          boolean starting = shared.replica.startup().isWaiting();
+          onState.show(Objects.requireNonNull(shared.newest), starting);
+        }
+      });
     }
 
     void close() {

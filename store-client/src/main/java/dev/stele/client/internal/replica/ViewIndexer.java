@@ -56,11 +56,10 @@ final class ViewIndexer {
       index(change, wasBroken, broken, entries);
     }
     Map<Index<?>, IndexEntries> found = new HashMap<>();
-    entries.forEach(
-        (index, changes) -> {
-          IndexEntries there = before == null ? null : before.indexes().get(index);
-          found.put(index, (there == null ? IndexEntries.EMPTY : there).with(changes));
-        });
+    entries.forEach((index, changes) -> {
+      IndexEntries there = before == null ? null : before.indexes().get(index);
+      found.put(index, (there == null ? IndexEntries.EMPTY : there).with(changes));
+    });
     return new DefaultInformerView(state, with(wasBroken, broken), found);
   }
 
@@ -75,14 +74,13 @@ final class ViewIndexer {
       Map<Index<?>, IndexEntries.Changes> entries) {
     if (change.before().isPresent()) {
       boolean readable = wasBroken.get(change.key().utf8()).isEmpty();
-      entries.forEach(
-          (index, changes) -> {
-            changes.remove(unknown(change.key()));
-            Throwable thrown = forEachEntry(index, change.before().get(), changes::remove);
-            // Its earlier values are unknown now. With several indexes, a broken fact may have
-            // some.
-            hasLeftovers |= thrown != null && (readable || indexes.size() > 1);
-          });
+      entries.forEach((index, changes) -> {
+        changes.remove(unknown(change.key()));
+        Throwable thrown = forEachEntry(index, change.before().get(), changes::remove);
+        // Its earlier values are unknown now. With several indexes, a broken fact may have
+        // some.
+        hasLeftovers |= thrown != null && (readable || indexes.size() > 1);
+      });
     }
     Optional<String> reason = change.after().flatMap(fact -> add(fact, entries));
     if (reason.isPresent()) {
@@ -139,9 +137,8 @@ final class ViewIndexer {
   /** Returns what the index function threw, or null. */
   private static @Nullable Throwable forEachEntry(
       Index<?> index, Fact<byte[]> fact, Consumer<byte[]> action) {
-    return ApplicationCode.run(
-        () ->
-            valuesOf(index, fact).forEach(value -> action.accept(entry(value, fact.key().text()))));
+    return ApplicationCode.run(() ->
+        valuesOf(index, fact).forEach(value -> action.accept(entry(value, fact.key().text()))));
   }
 
   private static byte[] unknown(FactKey<?> key) {

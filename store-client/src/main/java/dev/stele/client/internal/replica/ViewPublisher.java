@@ -131,11 +131,10 @@ final class ViewPublisher {
       then.run();
       return;
     }
-    serialExecutor.post(
-        () -> {
-          chooseFirstState();
-          then.run();
-        });
+    serialExecutor.post(() -> {
+      chooseFirstState();
+      then.run();
+    });
   }
 
   private synchronized void chooseFirstState() {

@@ -77,12 +77,11 @@ final class BakeClock {
       Map<String, Long> applied, int needed, long askedNanos, long maxPenaltyNanos) {
     long baked = bakedAt(askedNanos);
     Map<String, Stream> now = new TreeMap<>();
-    applied.forEach(
-        (name, incarnation) -> {
-          Stream known = streams.get(name);
-          boolean same = known != null && known.incarnation() == incarnation;
-          now.put(name, same ? known : new Stream(incarnation, baked));
-        });
+    applied.forEach((name, incarnation) -> {
+      Stream known = streams.get(name);
+      boolean same = known != null && known.incarnation() == incarnation;
+      now.put(name, same ? known : new Stream(incarnation, baked));
+    });
     long lost =
         now.values().stream()
             .mapToLong(Stream::behindNanos)

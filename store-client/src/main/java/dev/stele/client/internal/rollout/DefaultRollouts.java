@@ -102,13 +102,12 @@ public final class DefaultRollouts implements Rollouts {
         .then(writes.toArray(Operation[]::new))
         .orElse(reads.toArray(Operation[]::new))
         .commit()
-        .thenApply(
-            result -> {
-              if (!result.succeeded()) {
-                throw taken(name, records, result);
-              }
-              return fact(key, body, before.fact(), result.revision());
-            });
+        .thenApply(result -> {
+          if (!result.succeeded()) {
+            throw taken(name, records, result);
+          }
+          return fact(key, body, before.fact(), result.revision());
+        });
   }
 
   private static Fact<Rollout> fact(

@@ -69,10 +69,9 @@ final class RolloutPass {
       Fact<String> record =
           pass.view()
               .get(RolloutRecords.ringKey(ring.key()))
-              .orElseThrow(
-                  () ->
-                      new IllegalStateException(
-                          "another writer deleted " + RolloutRecords.ringKey(ring.key())));
+              .orElseThrow(() ->
+                  new IllegalStateException(
+                      "another writer deleted " + RolloutRecords.ringKey(ring.key())));
       HeldRing held = new HeldRing(ring, record.modRevision(), StoredRing.parse(record.body()));
       last = held.revision() == 0 ? last : rings.size();
       rings.add(held);

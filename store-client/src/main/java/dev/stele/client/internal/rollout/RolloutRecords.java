@@ -57,13 +57,12 @@ final class RolloutRecords {
     String text() {
       String rings =
           plan.rings().stream()
-              .map(
-                  ring ->
-                      "{\"key\":"
-                          + quoted(ring.key().text())
-                          + ",\"watchers\":"
-                          + ring.watchers()
-                          + "}")
+              .map(ring ->
+                  "{\"key\":"
+                      + quoted(ring.key().text())
+                      + ",\"watchers\":"
+                      + ring.watchers()
+                      + "}")
               .collect(Collectors.joining(","));
       return "{\"rings\":["
           + rings

@@ -362,14 +362,13 @@ public final class RolloutSteps implements Reconciler<Rollout> {
         report.watchers().stream()
             .filter(watcher -> watcher.state() == AppliedReport.State.REFUSED)
             .findFirst()
-            .map(
-                one ->
-                    ", "
-                        + one.name()
-                        + " has refused since revision "
-                        + one.refused()
-                        + ": "
-                        + one.refusal())
+            .map(one ->
+                ", "
+                    + one.name()
+                    + " has refused since revision "
+                    + one.refused()
+                    + ": "
+                    + one.refusal())
             .orElse("");
     return (applied < ring.watchers() ? "only " : "")
         + applied

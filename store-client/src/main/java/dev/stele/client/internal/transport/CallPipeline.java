@@ -145,21 +145,19 @@ public final class CallPipeline {
 
   /** Ends the stream when its calls are answered. New calls go elsewhere. */
   public void finish() {
-    onLoop(
-        () -> {
-          finishing = true;
-          drain();
-          finishIfSent();
-        });
+    onLoop(() -> {
+      finishing = true;
+      drain();
+      finishIfSent();
+    });
   }
 
   /** Sends later calls over a new stream. */
   void rotate() {
-    onLoop(
-        () -> {
-          retire();
-          flush();
-        });
+    onLoop(() -> {
+      retire();
+      flush();
+    });
   }
 
   private void retire() {

@@ -79,11 +79,10 @@ final class DistanceSurvey {
   /** Begins on the connection that discovery has opened. On one network, that is all it uses. */
   CompletableFuture<Result> run() {
     return reads(usual)
-        .thenCompose(
-            reads ->
-                reads.filter(it -> it.least() < NEAR_NANOS).isPresent()
-                    ? ClientFuture.completed(new OneNetwork())
-                    : compareNodes());
+        .thenCompose(reads ->
+            reads.filter(it -> it.least() < NEAR_NANOS).isPresent()
+                ? ClientFuture.completed(new OneNetwork())
+                : compareNodes());
   }
 
   private CompletableFuture<Result> compareNodes() {
@@ -91,12 +90,11 @@ final class DistanceSurvey {
     List<CompletableFuture<Optional<Times>>> hellos = all.stream().map(this::hellos).toList();
     return ClientFuture.all(hellos)
         .thenCompose(done -> choose(hellos.stream().flatMap(it -> it.join().stream()).toList()))
-        .thenApply(
-            result -> {
-              all.stream().filter(it -> !isNeeded(it, result)).forEach(EndpointConnection::rest);
-              boolean missing = hellos.stream().anyMatch(it -> it.join().isEmpty());
-              return missing && result instanceof NoneCloser ? new Undecided() : result;
-            });
+        .thenApply(result -> {
+          all.stream().filter(it -> !isNeeded(it, result)).forEach(EndpointConnection::rest);
+          boolean missing = hellos.stream().anyMatch(it -> it.join().isEmpty());
+          return missing && result instanceof NoneCloser ? new Undecided() : result;
+        });
   }
 
   private boolean isNeeded(EndpointConnection endpoint, Result result) {

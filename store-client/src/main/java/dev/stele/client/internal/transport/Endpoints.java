@@ -330,18 +330,17 @@ public final class Endpoints {
     List<String> current = nodes.addresses();
     byAddress
         .values()
-        .removeIf(
-            endpoint -> {
-              boolean left =
-                  !current.isEmpty()
-                      && !current.contains(endpoint.address())
-                      && !configured.contains(endpoint)
-                      && (known == null || known.endpoint != endpoint);
-              if (left) {
-                all.add(endpoint);
-              }
-              return left;
-            });
+        .removeIf(endpoint -> {
+          boolean left =
+              !current.isEmpty()
+                  && !current.contains(endpoint.address())
+                  && !configured.contains(endpoint)
+                  && (known == null || known.endpoint != endpoint);
+          if (left) {
+            all.add(endpoint);
+          }
+          return left;
+        });
   }
 
   /** Ends all calls and closes all connections, waiting up to five seconds for them. */

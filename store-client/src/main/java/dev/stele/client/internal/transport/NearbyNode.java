@@ -223,11 +223,10 @@ public final class NearbyNode {
     CompletableFuture<Void> unused =
         new DistanceSurvey(endpoints, scheduler, epochs.known().header())
             .run()
-            .exceptionally(
-                fault -> {
-                  LOG.atWarn().setCause(fault).log("cannot measure the distance to the nodes");
-                  return new DistanceSurvey.NoneCloser();
-                })
+            .exceptionally(fault -> {
+              LOG.atWarn().setCause(fault).log("cannot measure the distance to the nodes");
+              return new DistanceSurvey.NoneCloser();
+            })
             .thenAccept(result -> surveyed(surveyed, result));
   }
 

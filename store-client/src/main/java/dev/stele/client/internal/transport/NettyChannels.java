@@ -153,11 +153,10 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
       certificates
           .get()
           .takeReloadFailure()
-          .ifPresent(
-              why ->
-                  Log.of(NettyChannels.class)
-                      .atWarn()
-                      .log("cannot reload the certificates, keeping the previous ones: " + why));
+          .ifPresent(why ->
+              Log.of(NettyChannels.class)
+                  .atWarn()
+                  .log("cannot reload the certificates, keeping the previous ones: " + why));
     }
     return (token.isEmpty() ? 0 : token.get().number())
         + (certificates.isEmpty() ? 0 : certificates.get().generation());

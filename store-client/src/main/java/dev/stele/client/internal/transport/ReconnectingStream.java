@@ -316,24 +316,22 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
     @Override
     public final void onReady() {
-      stream.execute(
-          () -> {
-            if (isCurrent()) {
-              ready();
-            }
-          });
+      stream.execute(() -> {
+        if (isCurrent()) {
+          ready();
+        }
+      });
     }
 
     @Override
     public final void onMessage(A message) {
-      stream.execute(
-          () -> {
-            if (isCurrent() && isOfThisEpoch(header(message))) {
-              received(message);
-            } else if (stream.overdue == this && isOfThisEpoch(header(message))) {
-              receivedLate(message);
-            }
-          });
+      stream.execute(() -> {
+        if (isCurrent() && isOfThisEpoch(header(message))) {
+          received(message);
+        } else if (stream.overdue == this && isOfThisEpoch(header(message))) {
+          receivedLate(message);
+        }
+      });
     }
 
     private boolean isOfThisEpoch(ResponseHeader header) {
@@ -354,12 +352,11 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     public final void onClose(Status status, Metadata trailers) {
       Status failure =
           status.isOk() ? Status.UNAVAILABLE.withDescription("the node ended the stream") : status;
-      stream.execute(
-          () -> {
-            CallFailure read = Parser.read(failure, trailers, false, true, endpoint.address());
-            boolean replaced = isCurrent() && endpoint.hasReplaced(identity, read);
-            stream.broken(this, replaced ? outdated() : read);
-          });
+      stream.execute(() -> {
+        CallFailure read = Parser.read(failure, trailers, false, true, endpoint.address());
+        boolean replaced = isCurrent() && endpoint.hasReplaced(identity, read);
+        stream.broken(this, replaced ? outdated() : read);
+      });
     }
 
     /** Continues with the next call if the client has new credentials. Returns whether it does. */

@@ -67,15 +67,14 @@ final class DefaultWatch implements Watch {
 
   /** Gives this to the listener, and then counts {@code bytes} as consumed. */
   void deliver(Delivery delivery, long bytes, long arrivedNanos) {
-    serialExecutor.post(
-        () -> {
-          handing = delivery.through();
-          delivery.to(listener);
-          position = Math.max(position, delivery.through());
-          if (bytes > 0) {
-            connection.execute(() -> watch.consumed(bytes, arrivedNanos));
-          }
-        });
+    serialExecutor.post(() -> {
+      handing = delivery.through();
+      delivery.to(listener);
+      position = Math.max(position, delivery.through());
+      if (bytes > 0) {
+        connection.execute(() -> watch.consumed(bytes, arrivedNanos));
+      }
+    });
   }
 
   boolean tracksFreshness() {

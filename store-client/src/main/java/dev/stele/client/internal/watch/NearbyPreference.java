@@ -126,10 +126,9 @@ final class NearbyPreference {
 
     @Override
     protected void threw(Throwable fault) {
-      connection.execute(
-          () -> {
-            throw new IllegalStateException("cannot check the lag of " + stream.endpoint(), fault);
-          });
+      connection.execute(() -> {
+        throw new IllegalStateException("cannot check the lag of " + stream.endpoint(), fault);
+      });
     }
   }
 }

@@ -71,9 +71,8 @@ final class StreamProbe extends OutgoingCall<HelloRequest, HelloResponse> {
 
   @Override
   protected void threw(Throwable fault) {
-    connection.execute(
-        () -> {
-          throw new IllegalStateException("cannot probe " + stream.endpoint(), fault);
-        });
+    connection.execute(() -> {
+      throw new IllegalStateException("cannot probe " + stream.endpoint(), fault);
+    });
   }
 }

@@ -494,13 +494,12 @@ public final class Subscription {
         .schedule(
             RetryPolicy.retryAfterNanos(problem) + backoffNanos,
             () ->
-                connection.execute(
-                    () -> {
-                      resting = false;
-                      if (!ended) {
-                        connection.join(this);
-                      }
-                    }));
+                connection.execute(() -> {
+                  resting = false;
+                  if (!ended) {
+                    connection.join(this);
+                  }
+                }));
   }
 
   /**

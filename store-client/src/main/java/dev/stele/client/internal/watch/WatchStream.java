@@ -243,12 +243,11 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
         .schedule(
             inNanos,
             () ->
-                connection.execute(
-                    () -> {
-                      if (isCurrent()) {
-                        check();
-                      }
-                    }));
+                connection.execute(() -> {
+                  if (isCurrent()) {
+                    check();
+                  }
+                }));
   }
 
   private void check() {

@@ -135,19 +135,18 @@ public final class Watches implements AutoCloseable {
             executor,
             count::decrementAndGet);
     boolean tooMany = count.incrementAndGet() > ListenerExecutor.MAX_WATCHES;
-    connection.execute(
-        () -> {
-          if (tooMany) {
-            watch.fail(
-                new LimitExceededException(
-                    Reason.LIMIT_REACHED,
-                    "a client can have at most " + ListenerExecutor.MAX_WATCHES + " watches",
-                    null,
-                    null));
-          } else {
-            watch.start();
-          }
-        });
+    connection.execute(() -> {
+      if (tooMany) {
+        watch.fail(
+            new LimitExceededException(
+                Reason.LIMIT_REACHED,
+                "a client can have at most " + ListenerExecutor.MAX_WATCHES + " watches",
+                null,
+                null));
+      } else {
+        watch.start();
+      }
+    });
     return watch.handle();
   }
 

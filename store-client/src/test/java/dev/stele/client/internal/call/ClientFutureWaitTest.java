@@ -83,11 +83,10 @@ final class ClientFutureWaitTest {
   void queuedTaskRunsOnASpareThread(Wait wait) throws Exception {
     CompletableFuture<Thread> ranOn = future(wait);
     Future<Thread> waiter =
-        pool.submit(
-            () -> {
-              wait.on(ranOn.completeAsync(Thread::currentThread));
-              return Thread.currentThread();
-            });
+        pool.submit(() -> {
+          wait.on(ranOn.completeAsync(Thread::currentThread));
+          return Thread.currentThread();
+        });
     assertThat(waiter.get(30, SECONDS)).isNotEqualTo(ranOn.join());
   }
 
@@ -96,11 +95,10 @@ final class ClientFutureWaitTest {
   void callbacksAreLeftToTheCompletingThread(Wait wait) throws Exception {
     CompletableFuture<Thread> future = future(wait);
     FutureTask<Boolean> waiting =
-        new FutureTask<>(
-            () -> {
-              wait.on(future);
-              return true;
-            });
+        new FutureTask<>(() -> {
+          wait.on(future);
+          return true;
+        });
     // Callbacks run in reverse order: this one is still due when the wait ends.
     CompletableFuture<Thread> ranOn = future.thenApply(value -> Thread.currentThread());
     CompletableFuture<?> unused = future.thenRun(() -> await().until(waiting::isDone));
@@ -128,11 +126,10 @@ final class ClientFutureWaitTest {
     CompletableFuture<Thread> worker = new CompletableFuture<>();
     CompletableFuture<String> future = new ClientFuture<>();
     Future<String> waiter =
-        pool.submit(
-            () -> {
-              worker.complete(Thread.currentThread());
-              return future.join();
-            });
+        pool.submit(() -> {
+          worker.complete(Thread.currentThread());
+          return future.join();
+        });
     awaitParked(worker.get(30, SECONDS));
     future.complete("done");
     assertThat(waiter.get(30, SECONDS)).isEqualTo("done");

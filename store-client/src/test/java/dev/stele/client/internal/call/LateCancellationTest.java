@@ -56,12 +56,11 @@ final class LateCancellationTest {
   void aRunningFunctionKeepsTheGrantUntilItReturns() {
     List<CompletableFuture<?>> stages = new ArrayList<>();
     stages.add(
-        grant.thenApply(
-            it -> {
-              stages.get(0).cancel(true);
-              used.add("given back: " + givenBack);
-              return it;
-            }));
+        grant.thenApply(it -> {
+          stages.get(0).cancel(true);
+          used.add("given back: " + givenBack);
+          return it;
+        }));
     request.complete("lock");
     assertThat(used).containsExactly("given back: []");
     assertThat(givenBack).containsExactly("lock");

@@ -35,22 +35,21 @@ final class ResponseFutureTest {
 
   private Thread waiter(Wait wait) {
     Thread thread =
-        new Thread(
-            () -> {
-              try {
-                outcome.complete(
-                    switch (wait) {
-                      case JOIN -> future.join();
-                      case GET -> future.get();
-                      case TIMED_GET -> future.get(1, TimeUnit.HOURS);
-                    });
-              } catch (InterruptedException
-                  | ExecutionException
-                  | TimeoutException
-                  | RuntimeException e) {
-                outcome.complete(e);
-              }
-            });
+        new Thread(() -> {
+          try {
+            outcome.complete(
+                switch (wait) {
+                  case JOIN -> future.join();
+                  case GET -> future.get();
+                  case TIMED_GET -> future.get(1, TimeUnit.HOURS);
+                });
+          } catch (InterruptedException
+              | ExecutionException
+              | TimeoutException
+              | RuntimeException e) {
+            outcome.complete(e);
+          }
+        });
     thread.start();
     await().atMost(LIMIT).until(() -> LockSupport.getBlocker(thread) != null);
     return thread;

@@ -64,11 +64,10 @@ final class StatusFuturesTest {
     ClientFuture.completed("").runAfterBoth(old.remove(0), () -> called.add("both"));
     await()
         .atMost(30, SECONDS)
-        .until(
-            () -> {
-              System.gc();
-              return dropped.get() == null;
-            });
+        .until(() -> {
+          System.gc();
+          return dropped.get() == null;
+        });
     reached.set(true);
     futures.announce(Runnable::run);
     assertThat(called).containsExactlyInAnyOrder("any", "stage", "both");

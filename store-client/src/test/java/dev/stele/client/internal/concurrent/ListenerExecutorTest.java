@@ -39,11 +39,10 @@ final class ListenerExecutorTest {
     // Not afterwards, because idle threads exit.
     AtomicInteger most = new AtomicInteger();
     for (int i = 0; i < 1_000; i++) {
-      threads.execute(
-          () -> {
-            most.accumulateAndGet(threads.threads(), Math::max);
-            all.countDown();
-          });
+      threads.execute(() -> {
+        most.accumulateAndGet(threads.threads(), Math::max);
+        all.countDown();
+      });
     }
     assertThat(all.await(30, TimeUnit.SECONDS)).isTrue();
     assertThat(most).hasValueBetween(1, FEWEST);
@@ -60,15 +59,14 @@ final class ListenerExecutorTest {
     threads.execute(other::countDown);
     AtomicInteger checked = new AtomicInteger();
     await()
-        .until(
-            () -> {
-              Runnable poll = begun.getCount() == 0 ? polls.poll() : null;
-              if (poll != null) {
-                checked.incrementAndGet();
-                poll.run();
-              }
-              return threads.threads() > FEWEST || other.getCount() == 0;
-            });
+        .until(() -> {
+          Runnable poll = begun.getCount() == 0 ? polls.poll() : null;
+          if (poll != null) {
+            checked.incrementAndGet();
+            poll.run();
+          }
+          return threads.threads() > FEWEST || other.getCount() == 0;
+        });
     // Without further checks, however long the new thread takes to run.
     await().until(() -> other.getCount() == 0);
     assertThat(checked).as("one may come too early").hasValueBetween(1, 3);
@@ -83,11 +81,10 @@ final class ListenerExecutorTest {
       threads.execute(() -> stand(begun, end));
     }
     await()
-        .until(
-            () -> {
-              pollIfDue();
-              return begun.getCount() == 0;
-            });
+        .until(() -> {
+          pollIfDue();
+          return begun.getCount() == 0;
+        });
     CountDownLatch beyond = new CountDownLatch(1);
     threads.execute(beyond::countDown);
     for (int i = 0; i < 10; i++) {

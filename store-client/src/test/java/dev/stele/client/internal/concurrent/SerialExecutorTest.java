@@ -63,10 +63,9 @@ final class SerialExecutorTest {
   @Test
   void onlyTheFinalItemIsDeliveredAfterAFailure() {
     IllegalStateException fault = new IllegalStateException("x");
-    serialExecutor.post(
-        () -> {
-          throw fault;
-        });
+    serialExecutor.post(() -> {
+      throw fault;
+    });
     serialExecutor.post(item("a"));
     runAll();
     serialExecutor.post(item("b"));

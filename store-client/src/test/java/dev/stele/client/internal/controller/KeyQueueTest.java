@@ -153,11 +153,10 @@ final class KeyQueueTest {
     WorkQueue<String> queue = WorkQueue.create();
     CountDownLatch began = new CountDownLatch(1);
     CompletableFuture<String> taker =
-        CompletableFuture.supplyAsync(
-            () -> {
-              began.countDown();
-              return take(queue);
-            });
+        CompletableFuture.supplyAsync(() -> {
+          began.countDown();
+          return take(queue);
+        });
     began.await();
     queue.close();
     assertThatThrownBy(() -> taker.get(30, TimeUnit.SECONDS)).hasMessageContaining("is closed");

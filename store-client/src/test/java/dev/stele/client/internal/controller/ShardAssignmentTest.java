@@ -35,12 +35,11 @@ final class ShardAssignmentTest {
           int least = count / members.size();
           assertThat(Collections.frequency(owners.values(), member)).isBetween(least, least + 1);
         }
-        owners.forEach(
-            (shard, owner) -> {
-              if (!owner.equals(holders.get(shard))) {
-                assertThat(changed).isIn(owner, holders.get(shard));
-              }
-            });
+        owners.forEach((shard, owner) -> {
+          if (!owner.equals(holders.get(shard))) {
+            assertThat(changed).isIn(owner, holders.get(shard));
+          }
+        });
         handOver(random, members, holders, owners);
       }
     }

@@ -211,20 +211,16 @@ public final class SimulatedParts implements Controllers.Parts {
     CompletableFuture<InformerView> any = new CompletableFuture<>();
     informer
         .atLeast(0)
-        .thenAccept(
-            view ->
-                time.schedule(
-                    TimeUnit.MILLISECONDS.toNanos(1), () -> any.complete(informer.view())));
+        .thenAccept(view ->
+            time.schedule(TimeUnit.MILLISECONDS.toNanos(1), () -> any.complete(informer.view())));
     return any;
   }
 
   @SuppressWarnings("unchecked")
   private Informer.Subscription listen(Informer informer, Object listener) {
     Consumer<List<Change>> real = (Consumer<List<Change>>) listener;
-    return informer.listen(
-        changes ->
-            real.accept(
-                changes.stream().filter(change -> isInformative(informer, change)).toList()));
+    return informer.listen(changes ->
+        real.accept(changes.stream().filter(change -> isInformative(informer, change)).toList()));
   }
 
   private boolean isInformative(Informer informer, Change change) {
@@ -298,31 +294,26 @@ public final class SimulatedParts implements Controllers.Parts {
         && new String(body, StandardCharsets.UTF_8).contains("\"OPEN\"")) {
       return facts
           .get(key, ReadMode.linearizable())
-          .thenApply(
-              got ->
-                  new Written(
-                      got.fact().map(Fact::modRevision).orElse(0L), 1, 1, false, got.info()));
+          .thenApply(got ->
+              new Written(got.fact().map(Fact::modRevision).orElse(0L), 1, 1, false, got.info()));
     }
     CompletableFuture<Written> written = facts.put(key, body, (PutOptions) options);
     return switch (bug) {
       case OWN_WRITE_NOT_AWAITED ->
           written.thenApply(answer -> new Written(1, 1, 1, false, answer.info()));
       case CACHE_WRITTEN_BY_ANSWERS ->
-          written.thenApply(
-              answer -> {
-                long revision = answer.revision();
-                answers.put(
-                    key.text(),
-                    new Fact<>(
-                        Keys.raw(key.text()), body, revision, revision, 1, Optional.empty()));
-                return answer;
-              });
+          written.thenApply(answer -> {
+            long revision = answer.revision();
+            answers.put(
+                key.text(),
+                new Fact<>(Keys.raw(key.text()), body, revision, revision, 1, Optional.empty()));
+            return answer;
+          });
       case UNKNOWN_REPEATED ->
-          written.exceptionallyCompose(
-              failure ->
-                  ApplicationCode.unwrap(failure) instanceof OutcomeUnknownException
-                      ? facts.put(key, body, PutOptions.none())
-                      : CompletableFuture.failedFuture(failure));
+          written.exceptionallyCompose(failure ->
+              ApplicationCode.unwrap(failure) instanceof OutcomeUnknownException
+                  ? facts.put(key, body, PutOptions.none())
+                  : CompletableFuture.failedFuture(failure));
       default -> written;
     };
   }
@@ -393,14 +384,13 @@ public final class SimulatedParts implements Controllers.Parts {
         CompletableFuture<Object> mine = over;
         controller
             .begin(next)
-            .whenComplete(
-                (done, failure) -> {
-                  if (failure == null) {
-                    mine.complete("");
-                  } else {
-                    mine.completeExceptionally(failure);
-                  }
-                });
+            .whenComplete((done, failure) -> {
+              if (failure == null) {
+                mine.complete("");
+              } else {
+                mine.completeExceptionally(failure);
+              }
+            });
         return mine;
       }
 

@@ -44,12 +44,11 @@ final class SystemThreadsTest {
   void workMayWaitLongerBehindItsOwnKind() {
     SystemThreads threads = new SystemThreads(queued::add);
     boolean[] obstacles = {true, true, false};
-    threads.start(
-        () -> {
-          obstacles[0] = threads.obstacle(0, BUSY).isPresent();
-          obstacles[1] = threads.obstacle(BUSY - 1, BUSY).isPresent();
-          obstacles[2] = threads.obstacle(BUSY, BUSY).isPresent();
-        });
+    threads.start(() -> {
+      obstacles[0] = threads.obstacle(0, BUSY).isPresent();
+      obstacles[1] = threads.obstacle(BUSY - 1, BUSY).isPresent();
+      obstacles[2] = threads.obstacle(BUSY, BUSY).isPresent();
+    });
     threads.start(() -> {});
     queued.remove().run();
     assertThat(obstacles).containsExactly(false, false, true);
@@ -61,12 +60,11 @@ final class SystemThreadsTest {
     SystemThreads threads = new SystemThreads(shared);
     boolean[] obstacles = {true, true, false};
     new SystemThreads(shared)
-        .start(
-            () -> {
-              obstacles[0] = threads.obstacle(0, Long.MAX_VALUE).isPresent();
-              obstacles[1] = threads.obstacle(BUSY - 1, Long.MAX_VALUE).isPresent();
-              obstacles[2] = threads.obstacle(BUSY, Long.MAX_VALUE).isPresent();
-            });
+        .start(() -> {
+          obstacles[0] = threads.obstacle(0, Long.MAX_VALUE).isPresent();
+          obstacles[1] = threads.obstacle(BUSY - 1, Long.MAX_VALUE).isPresent();
+          obstacles[2] = threads.obstacle(BUSY, Long.MAX_VALUE).isPresent();
+        });
     threads.start(() -> {});
     queued.remove().run();
     assertThat(obstacles).containsExactly(false, false, true);
@@ -111,13 +109,12 @@ final class SystemThreadsTest {
   void aRejectingExecutorIsAnObstacleUntilItAcceptsWork() {
     AtomicBoolean rejects = new AtomicBoolean(true);
     SystemThreads threads =
-        new SystemThreads(
-            work -> {
-              if (rejects.get()) {
-                throw new RejectedExecutionException("full");
-              }
-              work.run();
-            });
+        new SystemThreads(work -> {
+          if (rejects.get()) {
+            throw new RejectedExecutionException("full");
+          }
+          work.run();
+        });
     assertThatThrownBy(() -> threads.start(() -> {})).hasMessage("full");
     assertThat(threads.obstacle(0, BUSY)).get().asString().contains("rejects");
     rejects.set(false);

@@ -42,9 +42,8 @@ final class LeaseBoundsTest {
   private DefaultLeaseHandle hold(String name, TaskThreads threads) {
     LeaseDeadline deadline = new LeaseDeadline(time, 10_000, 0);
     LeaseRef ref = new LeaseRef(name, 1);
-    return renewer.hold(
-        number ->
-            new DefaultLeaseHandle(number, ref, deadline, renewer, new LeaseRpc(null), threads));
+    return renewer.hold(number ->
+        new DefaultLeaseHandle(number, ref, deadline, renewer, new LeaseRpc(null), threads));
   }
 
   @AfterEach

@@ -55,10 +55,9 @@ final class StoreNameResolverRefreshTest {
             .setDefaultPort(1)
             .setProxyDetector(address -> null)
             .setSynchronizationContext(
-                new SynchronizationContext(
-                    (thread, failure) -> {
-                      throw new AssertionError(failure);
-                    }))
+                new SynchronizationContext((thread, failure) -> {
+                  throw new AssertionError(failure);
+                }))
             .setScheduledExecutorService(timer)
             .setOffloadExecutor(Runnable::run)
             .setServiceConfigParser(

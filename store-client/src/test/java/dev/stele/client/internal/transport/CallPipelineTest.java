@@ -202,14 +202,13 @@ final class CallPipelineTest {
     loop.turn();
 
     await()
-        .until(
-            () -> {
-              Runnable poll = polls.poll();
-              if (poll != null) {
-                poll.run();
-              }
-              return others.getCount() == 0 && loop.executed > wakeUps + 1;
-            });
+        .until(() -> {
+          Runnable poll = polls.poll();
+          if (poll != null) {
+            poll.run();
+          }
+          return others.getCount() == 0 && loop.executed > wakeUps + 1;
+        });
     loop.turn();
     assertThat(callsOf(stream().sent)).containsExactly(10, 1);
     assertThat(done.await(30, TimeUnit.SECONDS)).isTrue();

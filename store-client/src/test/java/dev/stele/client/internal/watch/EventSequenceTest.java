@@ -27,15 +27,14 @@ final class EventSequenceTest {
   private static WatchEvents message(boolean fragment, long revision, int count, int bytes) {
     WatchEvents.Builder message = WatchEvents.newBuilder().setFragment(fragment);
     IntStream.range(0, count)
-        .forEach(
-            i ->
-                message.addEvents(
-                    WatchEvent.newBuilder()
-                        .setFact(
-                            Fact.newBuilder()
-                                .setKey(ByteString.copyFromUtf8("x/" + i))
-                                .setModRevision(revision)
-                                .setBody(ByteString.copyFrom(new byte[bytes])))));
+        .forEach(i ->
+            message.addEvents(
+                WatchEvent.newBuilder()
+                    .setFact(
+                        Fact.newBuilder()
+                            .setKey(ByteString.copyFromUtf8("x/" + i))
+                            .setModRevision(revision)
+                            .setBody(ByteString.copyFrom(new byte[bytes])))));
     return message.build();
   }
 

@@ -95,14 +95,13 @@ public record Founding(LifecycleSettings settings) {
     SortedMap<String, SurveyAnswer> missing = new TreeMap<>(before.missing());
     survey
         .answers()
-        .forEach(
-            (peer, answer) -> {
-              if (answer instanceof Empty || answer instanceof HasData) {
-                missing.remove(peer);
-              } else if (!(answer instanceof Silent && missing.get(peer) instanceof Refuses)) {
-                missing.put(peer, answer);
-              }
-            });
+        .forEach((peer, answer) -> {
+          if (answer instanceof Empty || answer instanceof HasData) {
+            missing.remove(peer);
+          } else if (!(answer instanceof Silent && missing.get(peer) instanceof Refuses)) {
+            missing.put(peer, answer);
+          }
+        });
     String witness = witness(before, survey);
     boolean isRefused = missing.values().stream().anyMatch(Refuses.class::isInstance);
     long empty = 1 + answers(survey, Empty.class).stream().filter(peer -> !peer.joins()).count();

@@ -249,18 +249,17 @@ public final class MembershipPlan {
               + ", or give the node a new id");
     }
     return addressInUse(node)
-        .orElseGet(
-            () ->
-                all().size() >= MAX_NODES
-                    ? refuse(
-                        Reason.LIMIT_REACHED,
-                        "id",
-                        String.format(
-                            Locale.ROOT,
-                            "the cluster has the maximum of %d nodes. Remove one first",
-                            all().size()))
-                    : new Configure(
-                        members.voters(), with(members.learners(), node), Optional.of(node)));
+        .orElseGet(() ->
+            all().size() >= MAX_NODES
+                ? refuse(
+                    Reason.LIMIT_REACHED,
+                    "id",
+                    String.format(
+                        Locale.ROOT,
+                        "the cluster has the maximum of %d nodes. Remove one first",
+                        all().size()))
+                : new Configure(
+                    members.voters(), with(members.learners(), node), Optional.of(node)));
   }
 
   private Step move(NodeAddress node) {

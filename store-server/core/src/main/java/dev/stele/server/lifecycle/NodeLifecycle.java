@@ -340,12 +340,11 @@ public record NodeLifecycle(LifecycleSettings settings) {
     SetAsideReason reason = consent.reason();
     return objection(state, consent)
         .map(objection -> to(state, new Refuse(reason, objection)))
-        .orElseGet(
-            () ->
-                to(
-                    new SettingAside(reason, state.damage(), true),
-                    new Close(true),
-                    new AskConsent(reason)));
+        .orElseGet(() ->
+            to(
+                new SettingAside(reason, state.damage(), true),
+                new Close(true),
+                new AskConsent(reason)));
   }
 
   private static Transition settingAside(SettingAside state, Event event) {

@@ -65,12 +65,11 @@ public interface Network {
 
     private void pass(Executor lane, Runnable step) {
       try {
-        lane.execute(
-            () -> {
-              if (!broken.get()) {
-                step.run();
-              }
-            });
+        lane.execute(() -> {
+          if (!broken.get()) {
+            step.run();
+          }
+        });
       } catch (RejectedExecutionException full) {
         if (broken.compareAndSet(false, true)) {
           breakOff.run();

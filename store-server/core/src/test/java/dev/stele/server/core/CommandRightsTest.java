@@ -213,23 +213,20 @@ final class CommandRightsTest {
   @Test
   void eachCommandNeedsAllOfItsRightsAndNoOther() {
     needs()
-        .forEach(
-            (command, rules) -> {
-              enforce(rules.toArray(new String[0]));
-              assertThat(isForbidden(new CallerCommand(ALICE, command)))
-                  .as("%s", command)
-                  .isFalse();
-              for (String missing : rules) {
-                List<String> others = new ArrayList<>(rules);
-                others.remove(missing);
-                others.add("read config/unrelated");
-                enforce(others.toArray(new String[0]));
-                assertThat(isForbidden(new CallerCommand(ALICE, command)))
-                    .as("%s without %s", command, missing)
-                    .isTrue();
-              }
-              assertThat(isForbidden(command)).as("%s of nobody", command).isTrue();
-            });
+        .forEach((command, rules) -> {
+          enforce(rules.toArray(new String[0]));
+          assertThat(isForbidden(new CallerCommand(ALICE, command))).as("%s", command).isFalse();
+          for (String missing : rules) {
+            List<String> others = new ArrayList<>(rules);
+            others.remove(missing);
+            others.add("read config/unrelated");
+            enforce(others.toArray(new String[0]));
+            assertThat(isForbidden(new CallerCommand(ALICE, command)))
+                .as("%s without %s", command, missing)
+                .isTrue();
+          }
+          assertThat(isForbidden(command)).as("%s of nobody", command).isTrue();
+        });
   }
 
   @Test

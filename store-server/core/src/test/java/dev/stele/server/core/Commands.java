@@ -138,14 +138,13 @@ public final class Commands {
                     Tuple.of(8, Health.HEALTHY),
                     Tuple.of(1, Health.DRAINING),
                     Tuple.of(1, Health.LOST)))
-            .as(
-                (address, incarnation, health) ->
-                    new MemberRecord(
-                        address,
-                        incarnation,
-                        new TreeMap<>(Map.of("slots", 2L)),
-                        health,
-                        new TreeMap<>()));
+            .as((address, incarnation, health) ->
+                new MemberRecord(
+                    address,
+                    incarnation,
+                    new TreeMap<>(Map.of("slots", 2L)),
+                    health,
+                    new TreeMap<>()));
     Arbitrary<List<RegisterMember.Endpoint>> endpoints =
         Arbitraries.of("endpoint/e/m", "endpoint/f/m")
             .map(key -> new RegisterMember.Endpoint(Key.of(key), Bytes.utf8("at")))
@@ -165,10 +164,9 @@ public final class Commands {
         Tuple.of(
             3,
             Combinators.combine(leases, Arbitraries.of(Health.values()))
-                .as(
-                    (lease, health) ->
-                        new UpdateMember(
-                            lease, Optional.of(health), Optional.empty(), Optional.empty()))),
+                .as((lease, health) ->
+                    new UpdateMember(
+                        lease, Optional.of(health), Optional.empty(), Optional.empty()))),
         Tuple.of(2, leases.map(DeregisterMember::new)),
         Tuple.of(1, own.map(ReleaseLease::new)),
         Tuple.of(1, own.map(lease -> new HandOverLease(lease, "b"))),
@@ -180,14 +178,13 @@ public final class Commands {
   private static Arbitrary<Command> onces() {
     Arbitrary<Command> same =
         Arbitraries.of("x", "y")
-            .map(
-                body ->
-                    new Put(
-                        Key.of("desired/a"),
-                        Bytes.utf8(body),
-                        Expect.ANYTHING,
-                        Optional.empty(),
-                        List.of()));
+            .map(body ->
+                new Put(
+                    Key.of("desired/a"),
+                    Bytes.utf8(body),
+                    Expect.ANYTHING,
+                    Optional.empty(),
+                    List.of()));
     Arbitrary<Command> writes =
         Arbitraries.frequencyOf(
             Tuple.of(6, same),
@@ -206,9 +203,8 @@ public final class Commands {
                 Arbitraries.longs().between(1, 4),
                 Arbitraries.longs().between(1, 4),
                 Arbitraries.longs().between(0, 5).map(half -> half * ModelStore.TTL_MILLIS / 2))
-            .as(
-                (id, sequence, mark, seen) ->
-                    new SessionTag(id, sequence, Math.min(mark, sequence), seen));
+            .as((id, sequence, mark, seen) ->
+                new SessionTag(id, sequence, Math.min(mark, sequence), seen));
     return Combinators.combine(tags, writes)
         .as((tag, write) -> new IdempotentWrite(tag, (ClientWrite) write));
   }
@@ -261,18 +257,15 @@ public final class Commands {
   public static Arbitrary<List<List<Command>>> beginning() {
     Arbitrary<Command> bound =
         Combinators.combine(facts(), held())
-            .as(
-                (fact, lease) ->
-                    new Put(
-                        fact.get1(), fact.get2(), Expect.ANYTHING, Optional.of(lease), List.of()));
+            .as((fact, lease) ->
+                new Put(fact.get1(), fact.get2(), Expect.ANYTHING, Optional.of(lease), List.of()));
     return Combinators.combine(
             forms(), acquisitions(), bound.list().ofSize(3), Arbitraries.integers().between(0, 5))
-        .as(
-            (form, acquisition, puts, count) ->
-                Stream.concat(Stream.of(form, acquisition), puts.stream())
-                    .limit(count)
-                    .map(List::of)
-                    .toList());
+        .as((form, acquisition, puts, count) ->
+            Stream.concat(Stream.of(form, acquisition), puts.stream())
+                .limit(count)
+                .map(List::of)
+                .toList());
   }
 
   /** Commands about the leases {@code l} and {@code l2}, and about what is bound to them. */
@@ -341,10 +334,9 @@ public final class Commands {
                 claims(),
                 epochs().optional(0.5),
                 Arbitraries.frequency(Tuple.of(1, 0L), Tuple.of(9, 7L)))
-            .as(
-                (key, epoch, millis) ->
-                    new DrainClaim(
-                        key, epoch.map(OptionalLong::of).orElse(OptionalLong.empty()), millis));
+            .as((key, epoch, millis) ->
+                new DrainClaim(
+                    key, epoch.map(OptionalLong::of).orElse(OptionalLong.empty()), millis));
     Arbitrary<Command> releases =
         Combinators.combine(claims(), epochs(), held(), Arbitraries.of(false, false, true))
             .as(ReleaseClaim::new);
@@ -428,10 +420,9 @@ public final class Commands {
   private static Arbitrary<Command> checkpoints() {
     Arbitrary<Long> left = Arbitraries.longs().between(0, 3);
     return Combinators.combine(terms(), held(), left.optional())
-        .as(
-            (term, lease, millis) ->
-                new CheckpointLease(
-                    term, lease, millis.map(OptionalLong::of).orElse(OptionalLong.empty())));
+        .as((term, lease, millis) ->
+            new CheckpointLease(
+                term, lease, millis.map(OptionalLong::of).orElse(OptionalLong.empty())));
   }
 
   /** The term of the test's stamps, or another one. */
@@ -441,20 +432,18 @@ public final class Commands {
 
   private static Arbitrary<Command> puts() {
     return Combinators.combine(facts(), expects(), leases(), guards())
-        .as(
-            (fact, expect, lease, guards) ->
-                new Put(fact.get1(), fact.get2(), expect, lease, guards));
+        .as((fact, expect, lease, guards) ->
+            new Put(fact.get1(), fact.get2(), expect, lease, guards));
   }
 
   private static Arbitrary<Command> deletes() {
     Arbitrary<Command> single =
         Combinators.combine(keys(), Arbitraries.longs().between(1, 12).optional(0.3), guards())
-            .as(
-                (key, revision, guards) ->
-                    new Delete(
-                        KeyRange.single(key),
-                        revision.map(OptionalLong::of).orElse(OptionalLong.empty()),
-                        guards));
+            .as((key, revision, guards) ->
+                new Delete(
+                    KeyRange.single(key),
+                    revision.map(OptionalLong::of).orElse(OptionalLong.empty()),
+                    guards));
     Arbitrary<Command> many =
         ranges().map(range -> new Delete(range, OptionalLong.empty(), List.of()));
     return Arbitraries.oneOf(single, many);
@@ -523,14 +512,12 @@ public final class Commands {
   /** Keys with bodies, mostly valid for their kind. */
   private static Arbitrary<Tuple.Tuple2<Key, Bytes>> facts() {
     return keys()
-        .flatMap(
-            key ->
-                Arbitraries.frequencyOf(
-                        Tuple.of(
-                            5,
-                            key.kind().equals("pool") ? pools(key.toString()) : bodies(key.kind())),
-                        Tuple.of(1, bodies()))
-                    .map(body -> Tuple.of(key, body)));
+        .flatMap(key ->
+            Arbitraries.frequencyOf(
+                    Tuple.of(
+                        5, key.kind().equals("pool") ? pools(key.toString()) : bodies(key.kind())),
+                    Tuple.of(1, bodies()))
+                .map(body -> Tuple.of(key, body)));
   }
 
   private static Arbitrary<Bytes> bodies(String kind) {

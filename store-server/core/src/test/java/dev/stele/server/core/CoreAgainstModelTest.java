@@ -278,17 +278,14 @@ final class CoreAgainstModelTest {
         .at(model.floor())
         .forEach(
             (key, item) -> expected.computeIfAbsent(key, k -> new ArrayList<>()).add(item.mod()));
-    expected.forEach(
-        (key, revisions) -> {
-          Row row = snapshot.standing(Key.of(key)).orElseThrow();
-          List<Long> found =
-              KeyHistory.first(row, snapshot, model.revision(), 1_000, model.floor())
-                  .changes()
-                  .stream()
-                  .map(change -> change.at().revision())
-                  .toList();
-          assertThat(found).as("history of %s", key).isEqualTo(revisions);
-        });
+    expected.forEach((key, revisions) -> {
+      Row row = snapshot.standing(Key.of(key)).orElseThrow();
+      List<Long> found =
+          KeyHistory.first(row, snapshot, model.revision(), 1_000, model.floor()).changes().stream()
+              .map(change -> change.at().revision())
+              .toList();
+      assertThat(found).as("history of %s", key).isEqualTo(revisions);
+    });
   }
 
   /** Checks that only later changes are left after the floor, and no tombstones from before it. */

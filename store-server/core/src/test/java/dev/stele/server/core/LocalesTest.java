@@ -108,8 +108,7 @@ final class LocalesTest {
   Arbitrary<List<Command>> commands() {
     return Combinators.combine(
             Commands.beginningOfClaims(), Commands.any().list().ofMinSize(1).ofMaxSize(40))
-        .as(
-            (first, rest) ->
-                Stream.concat(first.stream().flatMap(List::stream), rest.stream()).toList());
+        .as((first, rest) ->
+            Stream.concat(first.stream().flatMap(List::stream), rest.stream()).toList());
   }
 }

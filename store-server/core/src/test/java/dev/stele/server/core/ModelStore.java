@@ -177,12 +177,11 @@ final class ModelStore {
   private void seed(FormCluster form) {
     SortedMap<String, Item> seeded = new TreeMap<>(at(revision()));
     form.kinds()
-        .forEach(
-            (kind, policy) -> {
-              String body = KindPolicyCodec.encode(policy).toUtf8();
-              seeded.put("kind/" + kind, new Item(body, revision() + 1, revision() + 1, 1, ""));
-              losses.put(kind, policy.onLeaseLoss().orElseThrow());
-            });
+        .forEach((kind, policy) -> {
+          String body = KindPolicyCodec.encode(policy).toUtf8();
+          seeded.put("kind/" + kind, new Item(body, revision() + 1, revision() + 1, 1, ""));
+          losses.put(kind, policy.onLeaseLoss().orElseThrow());
+        });
     if (!form.kinds().isEmpty()) {
       states.add(seeded);
     }

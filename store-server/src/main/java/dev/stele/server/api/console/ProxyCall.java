@@ -70,14 +70,13 @@ final class ProxyCall implements InboundCall.Listener {
     CompletableFuture<?> unused =
         nodes
             .connected()
-            .whenComplete(
-                (channel, thrown) -> {
-                  if (thrown instanceof RefusedException refused) {
-                    page.refuse(refused.failure());
-                  } else if (!call.over) {
-                    call.connect(channel, method, passed, loop);
-                  }
-                });
+            .whenComplete((channel, thrown) -> {
+              if (thrown instanceof RefusedException refused) {
+                page.refuse(refused.failure());
+              } else if (!call.over) {
+                call.connect(channel, method, passed, loop);
+              }
+            });
     return call;
   }
 

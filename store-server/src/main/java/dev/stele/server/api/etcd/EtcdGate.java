@@ -66,11 +66,10 @@ public final class EtcdGate implements CallCheck {
     return context
         .readIndex()
         .linearizable(call.deadlineNanos())
-        .thenCompose(
-            admission ->
-                admission instanceof ReadIndex.Denied denied
-                    ? CallCheck.refuse(Failure.of(denied.reason(), denied.message()))
-                    : open(call, needsRevision))
+        .thenCompose(admission ->
+            admission instanceof ReadIndex.Denied denied
+                ? CallCheck.refuse(Failure.of(denied.reason(), denied.message()))
+                : open(call, needsRevision))
         .exceptionally(thrown -> Optional.of(runtime.unexpected(thrown)));
   }
 
@@ -91,14 +90,13 @@ public final class EtcdGate implements CallCheck {
     // The empty transaction is EtcdTxn.ADVANCE.
     return writes
         .txn(call, TxnRequest.getDefaultInstance())
-        .thenApply(
-            result -> {
-              if (result instanceof CallResult.Failed<EtcdOutcome> failed) {
-                return Optional.of(failed.failure());
-              }
-              return EtcdRevisions.isServable(context.store().meta())
-                  ? Optional.empty()
-                  : Optional.of(Failure.of(Reason.NO_QUORUM, "this node is behind the leader"));
-            });
+        .thenApply(result -> {
+          if (result instanceof CallResult.Failed<EtcdOutcome> failed) {
+            return Optional.of(failed.failure());
+          }
+          return EtcdRevisions.isServable(context.store().meta())
+              ? Optional.empty()
+              : Optional.of(Failure.of(Reason.NO_QUORUM, "this node is behind the leader"));
+        });
   }
 }

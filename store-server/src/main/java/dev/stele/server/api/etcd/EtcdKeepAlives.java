@@ -93,16 +93,14 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
               .exceptionally(thrown -> new CallResult.Failed<>(runtime.unexpected(thrown)));
       unanswered.add(renewal);
       CompletableFuture<Void> unused =
-          renewal.thenRun(
-              () ->
-                  responses
-                      .connection()
-                      .execute(
-                          () -> {
-                            answer();
-                            reserved.close();
-                            memory.close();
-                          }));
+          renewal.thenRun(() ->
+              responses
+                  .connection()
+                  .execute(() -> {
+                    answer();
+                    reserved.close();
+                    memory.close();
+                  }));
       responses.requestNext();
     }
 

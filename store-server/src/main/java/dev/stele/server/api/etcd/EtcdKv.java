@@ -231,11 +231,10 @@ public final class EtcdKv {
               return CompletableFuture.completedFuture(
                   sender.result(call, response, snapshot, oldest, reported));
             })
-        .thenApply(
-            result ->
-                result instanceof CallResult.Failed<R> failed
-                    ? new CallResult.Failed<>(reported.apply(failed.failure()))
-                    : result);
+        .thenApply(result ->
+            result instanceof CallResult.Failed<R> failed
+                ? new CallResult.Failed<>(reported.apply(failed.failure()))
+                : result);
   }
 
   /** Clients take most of etcd's errors as proof that a write changed nothing. */

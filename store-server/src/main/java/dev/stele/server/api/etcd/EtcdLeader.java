@@ -116,17 +116,16 @@ public final class EtcdLeader {
   /** Transforms the response of {@code result}, which must not have come from another node. */
   public static <A, B> CompletableFuture<CallResult<B>> then(
       CompletableFuture<CallResult<A>> result, Function<A, CompletableFuture<CallResult<B>>> next) {
-    return result.thenCompose(
-        first -> {
-          if (first instanceof CallResult.Given<A> given) {
-            try {
-              return next.apply(given.message());
-            } catch (RefusedException e) {
-              return CallResult.now(e.failure());
-            }
-          }
-          return CallResult.now(((CallResult.Failed<A>) first).failure());
-        });
+    return result.thenCompose(first -> {
+      if (first instanceof CallResult.Given<A> given) {
+        try {
+          return next.apply(given.message());
+        } catch (RefusedException e) {
+          return CallResult.now(e.failure());
+        }
+      }
+      return CallResult.now(((CallResult.Failed<A>) first).failure());
+    });
   }
 
   /**

@@ -103,9 +103,8 @@ final class EtcdMaintenance {
     }
     // Controllers treat any error as a failed member, so only etcd's own alarms are listed.
     members(raised)
-        .forEach(
-            it ->
-                status.addErrors("memberID:" + it.getMemberID() + " alarm:" + it.getAlarm() + " "));
+        .forEach(it ->
+            status.addErrors("memberID:" + it.getMemberID() + " alarm:" + it.getAlarm() + " "));
     return status.build();
   }
 
@@ -124,11 +123,10 @@ final class EtcdMaintenance {
     }
     return alarms
         .await(call.deadlineNanos())
-        .thenApply(
-            raised ->
-                raised.isPresent()
-                    ? new CallResult.Given<>(list(raised.get(), request.getAlarm()))
-                    : new CallResult.Failed<>(EtcdError.NO_LEADER.failure()));
+        .thenApply(raised ->
+            raised.isPresent()
+                ? new CallResult.Given<>(list(raised.get(), request.getAlarm()))
+                : new CallResult.Failed<>(EtcdError.NO_LEADER.failure()));
   }
 
   private AlarmResponse list(Raised raised, AlarmType wanted) {
@@ -195,16 +193,15 @@ final class EtcdMaintenance {
     return context
         .membership()
         .change(change, call.deadlineNanos())
-        .thenApply(
-            outcome -> {
-              if (outcome instanceof Membership.Refused refused) {
-                return new CallResult.Failed<>(Failure.of(refused.reason(), refused.message()));
-              }
-              if (outcome instanceof Membership.Waiting) {
-                return new CallResult.Failed<>(EtcdError.TIMEOUT.failure());
-              }
-              AdminLog.changed(call.caller().principal(), change);
-              return new CallResult.Given<>(MoveLeaderResponse.getDefaultInstance());
-            });
+        .thenApply(outcome -> {
+          if (outcome instanceof Membership.Refused refused) {
+            return new CallResult.Failed<>(Failure.of(refused.reason(), refused.message()));
+          }
+          if (outcome instanceof Membership.Waiting) {
+            return new CallResult.Failed<>(EtcdError.TIMEOUT.failure());
+          }
+          AdminLog.changed(call.caller().principal(), change);
+          return new CallResult.Given<>(MoveLeaderResponse.getDefaultInstance());
+        });
   }
 }

@@ -143,15 +143,14 @@ final class EtcdMetrics implements AutoCloseable {
     long beganNanos = context.ticker().nanos();
     CompletableFuture<Void> unused =
         PeerProbe.send(context, peers, node, PROBE_EVERY)
-            .thenAccept(
-                down -> {
-                  if (down.isEmpty()) {
-                    link.roundTrips()
-                        .record(context.ticker().nanos() - beganNanos, TimeUnit.NANOSECONDS);
-                  } else {
-                    link.failures().increment();
-                  }
-                });
+            .thenAccept(down -> {
+              if (down.isEmpty()) {
+                link.roundTrips()
+                    .record(context.ticker().nanos() - beganNanos, TimeUnit.NANOSECONDS);
+              } else {
+                link.failures().increment();
+              }
+            });
   }
 
   @Override

@@ -138,11 +138,10 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
 
   /** Passes a client's request to the manager, and runs {@code then} once that has handled it. */
   private void submit(Runnable request, Runnable then) {
-    afterHandled.add(
-        () -> {
-          then.run();
-          window.handled();
-        });
+    afterHandled.add(() -> {
+      then.run();
+      window.handled();
+    });
     request.run();
   }
 
@@ -240,15 +239,14 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
 
   @Override
   public void send(long number, WatchMessage message) {
-    outbox.enqueue(
-        () -> {
-          Watch watch = byNumber.get(number);
-          if (watch != null) {
-            pass(watch, message);
-          } else if (number == 0 && message instanceof WatchMessage.Progress all) {
-            send(response(NO_ID, all.revision()));
-          }
-        });
+    outbox.enqueue(() -> {
+      Watch watch = byNumber.get(number);
+      if (watch != null) {
+        pass(watch, message);
+      } else if (number == 0 && message instanceof WatchMessage.Progress all) {
+        send(response(NO_ID, all.revision()));
+      }
+    });
   }
 
   private void pass(Watch watch, WatchMessage message) {

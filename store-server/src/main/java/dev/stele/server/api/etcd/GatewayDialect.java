@@ -64,12 +64,11 @@ final class GatewayDialect implements JsonDialect {
   @Override
   public Optional<Reply> check(RequestHead head) {
     return head.header("origin")
-        .map(
-            origin ->
-                error(
-                    Status.PERMISSION_DENIED.withDescription(
-                        "stele: web pages may not call etcd.listen: remove the Origin header"),
-                    new Metadata()));
+        .map(origin ->
+            error(
+                Status.PERMISSION_DENIED.withDescription(
+                    "stele: web pages may not call etcd.listen: remove the Origin header"),
+                new Metadata()));
   }
 
   @Override

@@ -57,11 +57,10 @@ final class WatchOutbox {
 
   /** Runs {@code task} after all earlier ones and their responses. Only tasks may send. */
   void enqueue(Runnable task) {
-    serial.execute(
-        () -> {
-          queued.add(task);
-          drain();
-        });
+    serial.execute(() -> {
+      queued.add(task);
+      drain();
+    });
   }
 
   private void drain() {
@@ -186,10 +185,9 @@ final class WatchOutbox {
       CompletableFuture<Void> unused =
           large
               .read(index)
-              .thenAccept(
-                  piece ->
-                      serial.execute(
-                          () -> piece.ifPresentOrElse(next, () -> responses.fail(RECLAIMED))));
+              .thenAccept(piece ->
+                  serial.execute(
+                      () -> piece.ifPresentOrElse(next, () -> responses.fail(RECLAIMED))));
     }
   }
 

@@ -249,10 +249,9 @@ public final class ClusterService {
     long index = Math.max(0, context.store().applied().index());
     return statuses
         .at(index, call.deadlineNanos())
-        .<CallResult<HashResponse>>thenApply(
-            answers ->
-                new CallResult.Given<>(
-                    response(index, answers.stream().map(each -> hash(index, each)).toList())))
+        .<CallResult<HashResponse>>thenApply(answers ->
+            new CallResult.Given<>(
+                response(index, answers.stream().map(each -> hash(index, each)).toList())))
         .whenComplete((answer, thrown) -> unanswered.giveBack(share));
   }
 
@@ -369,13 +368,12 @@ public final class ClusterService {
       return snapshot
           .permissions()
           .denial(new Principal(uri, Principal.Kind.NODE, ""))
-          .map(
-              why ->
-                  new Membership.Refused(
-                      Reason.UNSAFE_CHANGE,
-                      "id",
-                      "%s, so the other nodes would refuse it: run `stele auth allow %s`, or give the new node another id"
-                          .formatted(why, uri)));
+          .map(why ->
+              new Membership.Refused(
+                  Reason.UNSAFE_CHANGE,
+                  "id",
+                  "%s, so the other nodes would refuse it: run `stele auth allow %s`, or give the new node another id"
+                      .formatted(why, uri)));
     }
   }
 
@@ -429,13 +427,12 @@ public final class ClusterService {
     if (result.equals(Optional.of(own))) {
       CallOrder.run(own, () -> changeHere(call, change));
     }
-    return result.orElseGet(
-        () ->
-            CallResult.now(
-                Failure.of(
-                    Reason.COMPARE_FAILED,
-                    "id",
-                    "a later change by this client has overtaken this one")));
+    return result.orElseGet(() ->
+        CallResult.now(
+            Failure.of(
+                Reason.COMPARE_FAILED,
+                "id",
+                "a later change by this client has overtaken this one")));
   }
 
   private CompletableFuture<CallResult<ChangeResponse>> changeHere(
@@ -445,13 +442,12 @@ public final class ClusterService {
         .orElseGet(
             () -> context.membership().change(change, call.deadlineNanos() - answerNanos(call)))
         .thenCompose(outcome -> deny(change, outcome, call.deadlineNanos()))
-        .thenApply(
-            outcome -> {
-              if (outcome instanceof Membership.Done) {
-                AdminLog.changed(call.caller().principal(), change);
-              }
-              return changeAnswer(outcome);
-            });
+        .thenApply(outcome -> {
+          if (outcome instanceof Membership.Done) {
+            AdminLog.changed(call.caller().principal(), change);
+          }
+          return changeAnswer(outcome);
+        });
   }
 
   /**

@@ -224,14 +224,13 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
           context
               .readIndex()
               .linearizable(deadlineNanos)
-              .thenAccept(
-                  admission -> {
-                    if (admission instanceof ReadIndex.Denied denied) {
-                      end(notLeader("this node cannot check permissions: " + denied.message()));
-                    } else {
-                      responses.connection().execute(step);
-                    }
-                  });
+              .thenAccept(admission -> {
+                if (admission instanceof ReadIndex.Denied denied) {
+                  end(notLeader("this node cannot check permissions: " + denied.message()));
+                } else {
+                  responses.connection().execute(step);
+                }
+              });
     }
 
     /** Whether the caller may still renew {@code lease}, according to this node's applied state. */

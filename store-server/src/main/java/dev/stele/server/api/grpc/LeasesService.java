@@ -342,16 +342,15 @@ public final class LeasesService {
         call.onCancel(() -> turn.cancel(false));
         CompletableFuture<Permit> permit = new CompletableFuture<>();
         CompletableFuture<LeaseRequests.Turn> unused =
-            turn.whenComplete(
-                (given, left) -> {
-                  waiters.giveBack(share);
-                  attempt.ifPresent(write -> queued.remove(write, this));
-                  if (given == null) {
-                    permit.cancel(false);
-                  } else {
-                    permit.complete(permit(given));
-                  }
-                });
+            turn.whenComplete((given, left) -> {
+              waiters.giveBack(share);
+              attempt.ifPresent(write -> queued.remove(write, this));
+              if (given == null) {
+                permit.cancel(false);
+              } else {
+                permit.complete(permit(given));
+              }
+            });
         return permit;
       }
 

@@ -283,10 +283,8 @@ public final class MembersService {
             .setMember(MemberBody.message(member))
             .setModRevision(fact.modRevision());
     fact.lease()
-        .ifPresent(
-            lease ->
-                listed.setLease(
-                    LeaseRef.newBuilder().setName(lease.name()).setToken(lease.token())));
+        .ifPresent(lease ->
+            listed.setLease(LeaseRef.newBuilder().setName(lease.name()).setToken(lease.token())));
     return listed.build();
   }
 }

@@ -66,17 +66,16 @@ public final class ResponseHeaders implements Headers {
   public void check(RequestHeader header) {
     ClusterIdentity own =
         identity()
-            .orElseThrow(
-                () ->
-                    new RefusedException(
-                        Reason.NO_QUORUM,
-                        "",
-                        "not ready: "
-                            + context
-                                .membership()
-                                .relay()
-                                .flatMap(Relay::obstacle)
-                                .orElse("the cluster is still being formed")));
+            .orElseThrow(() ->
+                new RefusedException(
+                    Reason.NO_QUORUM,
+                    "",
+                    "not ready: "
+                        + context
+                            .membership()
+                            .relay()
+                            .flatMap(Relay::obstacle)
+                            .orElse("the cluster is still being formed")));
     checkAgainst(own, header);
   }
 

@@ -49,10 +49,8 @@ public final class ResponseMessages {
             .setBy(fact.by())
             .setTimeMillis(fact.timeMillis());
     fact.lease()
-        .ifPresent(
-            lease ->
-                message.setLease(
-                    LeaseRef.newBuilder().setName(lease.name()).setToken(lease.token())));
+        .ifPresent(lease ->
+            message.setLease(LeaseRef.newBuilder().setName(lease.name()).setToken(lease.token())));
     return message.build();
   }
 

@@ -123,11 +123,10 @@ final class ScatterGather {
           service.timer.schedule(() -> timeIsOver(call), gatheringNanos, TimeUnit.NANOSECONDS);
       CompletableFuture<?> unused =
           call.outcome()
-              .whenComplete(
-                  (answer, thrown) -> {
-                    end.cancel(false);
-                    leave(call);
-                  });
+              .whenComplete((answer, thrown) -> {
+                end.cancel(false);
+                leave(call);
+              });
     } catch (RejectedExecutionException e) {
       call.fail(Failure.of(Reason.NO_QUORUM, "this node is stopping"));
       leave(call);

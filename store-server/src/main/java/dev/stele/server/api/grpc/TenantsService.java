@@ -42,15 +42,14 @@ public final class TenantsService {
     view.permissions()
         .tenants()
         .byName()
-        .forEach(
-            (name, tenant) -> {
-              if (seesAll
-                  || rights.hasTenant(Access.READ, name)
-                  || rights.hasTenant(Access.WRITE, name)) {
-                response.addTenants(
-                    status(name, tenant, view.meta().tenants().get(name).orElseThrow()));
-              }
-            });
+        .forEach((name, tenant) -> {
+          if (seesAll
+              || rights.hasTenant(Access.READ, name)
+              || rights.hasTenant(Access.WRITE, name)) {
+            response.addTenants(
+                status(name, tenant, view.meta().tenants().get(name).orElseThrow()));
+          }
+        });
     return response.build();
   }
 

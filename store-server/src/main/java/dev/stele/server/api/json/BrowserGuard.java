@@ -73,13 +73,12 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
   private Optional<Failure> foreignHost(RequestHead head) {
     return head.header("host")
         .filter(host -> !head.encrypted() && !hosts.accepts(host))
-        .map(
-            host ->
-                forbidden(
-                    "Host",
-                    host,
-                    "is not a name of this cluster: use an IP address, or add the name"
-                        + " to web.hosts"));
+        .map(host ->
+            forbidden(
+                "Host",
+                host,
+                "is not a name of this cluster: use an IP address, or add the name"
+                    + " to web.hosts"));
   }
 
   private Optional<Failure> foreignPage(RequestHead head) {
@@ -95,12 +94,11 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
     if (origin.isEmpty()) {
       return head.header("sec-fetch-site")
           .filter(site -> !site.equals("none"))
-          .map(
-              site ->
-                  forbidden(
-                      "Sec-Fetch-Site",
-                      site,
-                      "marks a request from another site's page: open the URL directly"));
+          .map(site ->
+              forbidden(
+                  "Sec-Fetch-Site",
+                  site,
+                  "marks a request from another site's page: open the URL directly"));
     }
     String own = (head.encrypted() ? "https://" : "http://") + head.header("host").orElse("");
     return origin

@@ -33,10 +33,9 @@ record EventStreamCodec(MessageWriter writer, WatchRequest watch) implements Jso
   public void encode(Message message, OutputStream out) throws IOException {
     WatchResponse response = (WatchResponse) message;
     KeyWatches.problem(response)
-        .ifPresent(
-            problem -> {
-              throw KeyWatches.refusal(problem);
-            });
+        .ifPresent(problem -> {
+          throw KeyWatches.refusal(problem);
+        });
     if (response.hasCreated()) {
       long revision = response.getCreated().getNextRevision() - 1;
       event("retry: 1000\nevent: created\nid: " + revision + "\n", response.getCreated(), out);

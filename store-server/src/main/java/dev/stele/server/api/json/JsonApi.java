@@ -41,9 +41,8 @@ public final class JsonApi {
       WebSettings settings,
       Supplier<Optional<String>> obstacle) {
     MessageWriter writer =
-        new MessageWriter(
-            kind ->
-                requests.writes().admission().bodyType(kind).equals(Optional.of(BodyType.BYTES)));
+        new MessageWriter(kind ->
+            requests.writes().admission().bodyType(kind).equals(Optional.of(BodyType.BYTES)));
     TrustedHosts trusted = new TrustedHosts(settings.hosts(), requests.context().cluster());
     Routes routes = routes(writer);
     Route.Resource ready =

@@ -82,12 +82,11 @@ final class JsonBodies {
   /** Refuses a put without a body if that would write a message of zeros, such as no replicas. */
   static void refuseIfNeeded(String kind, String path) {
     BodyTypes.prototype(kind)
-        .ifPresent(
-            type -> {
-              String example = new MessageWriter(any -> false).text(type);
-              throw FieldPaths.invalid(
-                  path, "is missing: a fact of kind " + kind + " needs one, such as " + example);
-            });
+        .ifPresent(type -> {
+          String example = new MessageWriter(any -> false).text(type);
+          throw FieldPaths.invalid(
+              path, "is missing: a fact of kind " + kind + " needs one, such as " + example);
+        });
   }
 
   /** The bytes in {@code {"base64": "…"}}; empty if {@code json} has another form. */

@@ -122,10 +122,9 @@ record KeyRequest(RequestHead head) {
     head.query().keySet().stream()
         .filter(name -> !own.contains(name))
         .findFirst()
-        .ifPresent(
-            name -> {
-              throw unknown(name, own);
-            });
+        .ifPresent(name -> {
+          throw unknown(name, own);
+        });
   }
 
   /**
@@ -147,12 +146,11 @@ record KeyRequest(RequestHead head) {
         throw unknown(name, own);
       }
     }
-    more.forEach(
-        (name, value) -> {
-          if (fields.put(name, List.of(value)) != null) {
-            throw FieldPaths.invalid(name, "is given twice: in the query, and as a header");
-          }
-        });
+    more.forEach((name, value) -> {
+      if (fields.put(name, List.of(value)) != null) {
+        throw FieldPaths.invalid(name, "is given twice: in the query, and as a header");
+      }
+    });
     fields.put(isPrefix() ? "prefix" : "key", List.of(givenKey()));
     return QueryReader.read(prototype, fields);
   }

@@ -38,17 +38,16 @@ final class QueryReader {
    */
   static Message read(Message prototype, Map<String, List<String>> query) {
     QueryReader reader = new QueryReader(prototype.newBuilderForType());
-    query.forEach(
-        (name, values) -> {
-          String path = FieldPaths.shortened(name);
-          try {
-            for (String value : values) {
-              reader.set(name, value, path);
-            }
-          } catch (BadValue e) {
-            throw FieldPaths.invalid(path, e.getMessage());
-          }
-        });
+    query.forEach((name, values) -> {
+      String path = FieldPaths.shortened(name);
+      try {
+        for (String value : values) {
+          reader.set(name, value, path);
+        }
+      } catch (BadValue e) {
+        throw FieldPaths.invalid(path, e.getMessage());
+      }
+    });
     return reader.build();
   }
 

@@ -48,11 +48,10 @@ final class Ambiguities {
   /** Checks a valid value. */
   void check(Setting<?> setting, Assigned given) {
     placeholder(setting, given.text())
-        .ifPresent(
-            advice ->
-                warnings.add(
-                    "%s (%s) looks like a placeholder and is used literally, because %s"
-                        .formatted(setting.name(), given.origin(), advice)));
+        .ifPresent(advice ->
+            warnings.add(
+                "%s (%s) looks like a placeholder and is used literally, because %s"
+                    .formatted(setting.name(), given.origin(), advice)));
   }
 
   /** Expands {@code ~/} in a path, unless that path exists: earlier releases took it literally. */

@@ -70,20 +70,19 @@ public final class ConfigLoader {
     Map<String, Setting<?>> known = new TreeMap<>();
     Settings.all().forEach(setting -> known.put(setting.environmentVariable(), setting));
     new TreeMap<>(variables)
-        .forEach(
-            (variable, text) -> {
-              Setting<?> setting = known.get(variable);
-              if (setting != null && text.indexOf(REPLACED) >= 0) {
-                problems.add(
-                    new ConfigProblem(List.of(setting.name()), "(" + variable + ") is not UTF-8"));
-              } else if (setting != null) {
-                assigned.put(setting.name(), new Assigned(text, "environment " + variable));
-              } else if (variable.startsWith("STELE_") && !isOfAService(variable)) {
-                SpellingHint.of(variable, known.keySet().stream())
-                    .filter(near -> near.distance() <= SLIP_MAX_EDITS)
-                    .ifPresent(near -> problems.add(unknownVariable(variable, near.candidate())));
-              }
-            });
+        .forEach((variable, text) -> {
+          Setting<?> setting = known.get(variable);
+          if (setting != null && text.indexOf(REPLACED) >= 0) {
+            problems.add(
+                new ConfigProblem(List.of(setting.name()), "(" + variable + ") is not UTF-8"));
+          } else if (setting != null) {
+            assigned.put(setting.name(), new Assigned(text, "environment " + variable));
+          } else if (variable.startsWith("STELE_") && !isOfAService(variable)) {
+            SpellingHint.of(variable, known.keySet().stream())
+                .filter(near -> near.distance() <= SLIP_MAX_EDITS)
+                .ifPresent(near -> problems.add(unknownVariable(variable, near.candidate())));
+          }
+        });
   }
 
   static boolean isOfAService(String variable) {

@@ -21,11 +21,10 @@ public final class ServerVariables {
   /** The variables that name a key, but not the value that {@code settings} give it. */
   static List<String> ignored(Map<String, String> variables, Map<String, String> settings) {
     return Settings.all().stream()
-        .filter(
-            key -> {
-              String value = variables.get(key.environmentVariable());
-              return value != null && !value.strip().equals(settings.get(key.name()));
-            })
+        .filter(key -> {
+          String value = variables.get(key.environmentVariable());
+          return value != null && !value.strip().equals(settings.get(key.name()));
+        })
         .map(Setting::environmentVariable)
         .toList();
   }

@@ -498,11 +498,10 @@ public record StoreConfig(
     /** The addresses of {@link #alsoListen}. */
     public List<Http> otherListeners() {
       return alsoListen.stream()
-          .map(
-              url ->
-                  new Http(
-                      endpoint(Settings.HTTP_ALSO_LISTEN, url.replaceFirst(".*//", "")),
-                      url.startsWith("https:")))
+          .map(url ->
+              new Http(
+                  endpoint(Settings.HTTP_ALSO_LISTEN, url.replaceFirst(".*//", "")),
+                  url.startsWith("https:")))
           .toList();
     }
 

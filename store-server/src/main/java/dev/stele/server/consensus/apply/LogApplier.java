@@ -94,15 +94,14 @@ public final class LogApplier {
   private Consumer<Result> tracing(DecodedEntry entry, EntryRun run, Consumer<Result> results) {
     long startNanos = ticker.nanos();
     AtomicLong last = new AtomicLong(run.revision());
-    return results.andThen(
-        result -> {
-          TraceContext trace = entry.traces().get(run.progress().commands());
-          long revision = run.revision();
-          if (last.getAndSet(revision) < revision && trace != null) {
-            after.traced(
-                new TracedRevision(revision, trace, entry.stamp().wallClockMillis(), startNanos));
-          }
-        });
+    return results.andThen(result -> {
+      TraceContext trace = entry.traces().get(run.progress().commands());
+      long revision = run.revision();
+      if (last.getAndSet(revision) < revision && trace != null) {
+        after.traced(
+            new TracedRevision(revision, trace, entry.stamp().wallClockMillis(), startNanos));
+      }
+    });
   }
 
   private void commit(LogPosition position, EntryEffects effects) {

@@ -589,12 +589,11 @@ final class CommandCodec {
             .setFeatureLevel(form.featureLevel())
             .setAuthMode(form.authMode());
     form.kinds()
-        .forEach(
-            (kind, policy) ->
-                message.addKinds(
-                    dev.stele.proto.log.v1.FormCluster.KindSeed.newBuilder()
-                        .setKind(kind)
-                        .setPolicy(bytes(KindPolicyCodec.encode(policy)))));
+        .forEach((kind, policy) ->
+            message.addKinds(
+                dev.stele.proto.log.v1.FormCluster.KindSeed.newBuilder()
+                    .setKind(kind)
+                    .setPolicy(bytes(KindPolicyCodec.encode(policy)))));
     return message.build();
   }
 
@@ -705,20 +704,15 @@ final class CommandCodec {
     update.health().ifPresent(health -> message.setHealth(health.number()));
     update
         .capacity()
-        .ifPresent(
-            capacity ->
-                message
-                    .getCapacityBuilder()
-                    .addAllNames(capacity.keySet())
-                    .addAllValues(capacity.values()));
+        .ifPresent(capacity ->
+            message
+                .getCapacityBuilder()
+                .addAllNames(capacity.keySet())
+                .addAllValues(capacity.values()));
     update
         .labels()
-        .ifPresent(
-            labels ->
-                message
-                    .getLabelsBuilder()
-                    .addAllNames(labels.keySet())
-                    .addAllValues(labels.values()));
+        .ifPresent(labels ->
+            message.getLabelsBuilder().addAllNames(labels.keySet()).addAllValues(labels.values()));
     return message.build();
   }
 

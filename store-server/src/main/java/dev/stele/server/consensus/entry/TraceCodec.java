@@ -42,13 +42,12 @@ public final class TraceCodec {
     byte[] contexts = new byte[CONTEXT_BYTES * traces.size()];
     ByteBuffer buffer = ByteBuffer.wrap(contexts);
     new TreeMap<>(traces)
-        .forEach(
-            (index, trace) ->
-                buffer
-                    .putInt(index)
-                    .putLong(trace.traceHigh())
-                    .putLong(trace.traceLow())
-                    .putLong(trace.span()));
+        .forEach((index, trace) ->
+            buffer
+                .putInt(index)
+                .putLong(trace.traceHigh())
+                .putLong(trace.traceLow())
+                .putLong(trace.span()));
     int size =
         CodedOutputStream.computeUInt32Size(FORMAT_FIELD, FORMAT)
             + CodedOutputStream.computeByteArraySize(TRACES_FIELD, contexts)

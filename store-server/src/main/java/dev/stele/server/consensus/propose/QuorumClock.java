@@ -171,11 +171,10 @@ public final class QuorumClock {
         CompletableFuture<Long> unused =
             peers
                 .askClock(id)
-                .whenComplete(
-                    (millis, failure) -> {
-                      answered(id, now, failure == null ? millis : 0);
-                      peers.responded();
-                    });
+                .whenComplete((millis, failure) -> {
+                  answered(id, now, failure == null ? millis : 0);
+                  peers.responded();
+                });
       }
     }
   }

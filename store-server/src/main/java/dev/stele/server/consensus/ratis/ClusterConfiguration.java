@@ -308,12 +308,11 @@ public final class ClusterConfiguration implements Nodes {
     }
     List<RaftPeer.Builder> learners =
         step.learners().stream()
-            .map(
-                node ->
-                    arrival
-                        .filter(it -> RaftIds.node(it.raftId()).equals(node.id()))
-                        .map(it -> arriving(now, from, node, it))
-                        .orElseGet(() -> kept(now, from, node)))
+            .map(node ->
+                arrival
+                    .filter(it -> RaftIds.node(it.raftId()).equals(node.id()))
+                    .map(it -> arriving(now, from, node, it))
+                    .orElseGet(() -> kept(now, from, node)))
             .toList();
     return replace(now, voters, learners, priority(now));
   }

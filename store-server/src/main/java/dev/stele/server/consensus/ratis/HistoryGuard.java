@@ -115,10 +115,8 @@ final class HistoryGuard implements TransportSettings.HistoryCheck {
     if (known.epoch().isEmpty()) {
       identity
           .get()
-          .ifPresent(
-              own ->
-                  known =
-                      new Known(ByteString.copyFromUtf8(own.clusterId()), List.of(own.epoch())));
+          .ifPresent(own ->
+              known = new Known(ByteString.copyFromUtf8(own.clusterId()), List.of(own.epoch())));
     }
     return known;
   }

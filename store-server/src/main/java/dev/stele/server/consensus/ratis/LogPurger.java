@@ -245,11 +245,10 @@ final class LogPurger {
       given.put(copy, new Hold(first, 0, now, now));
       try {
         Checkpoint taken =
-            store.take(
-                () -> {
-                  renew(copy);
-                  progress.run();
-                });
+            store.take(() -> {
+              renew(copy);
+              progress.run();
+            });
         return new HeldCheckpoint(taken, () -> renew(copy), () -> given.remove(copy));
       } catch (IOException | RuntimeException e) {
         given.remove(copy);

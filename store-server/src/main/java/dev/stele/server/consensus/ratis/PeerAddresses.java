@@ -89,11 +89,10 @@ public final class PeerAddresses {
     if (entries.values().stream().noneMatch(entry -> entry.since() == UNDATED)) {
       return;
     }
-    entries.replaceAll(
-        (id, entry) ->
-            entry.since() == UNDATED
-                ? new Entry(entry.node(), configurationIndex, entry.edited())
-                : entry);
+    entries.replaceAll((id, entry) ->
+        entry.since() == UNDATED
+            ? new Entry(entry.node(), configurationIndex, entry.edited())
+            : entry);
     try {
       Marker.ADDRESSES.write(
           directory, entries.values().stream().map(Entry::line).collect(Collectors.joining()));

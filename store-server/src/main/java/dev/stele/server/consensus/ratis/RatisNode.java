@@ -308,15 +308,14 @@ public final class RatisNode {
     cluster
         .address(listed.id())
         .filter(now -> !now.equals(listed))
-        .ifPresent(
-            now ->
-                LOG.atInfo()
-                    .addKeyValue("node", settings.selfId())
-                    .log(
-                        "ignoring the entry for {} in cluster.nodes, because it has since moved to {}/{}",
-                        now.id(),
-                        now.api(),
-                        now.raft()));
+        .ifPresent(now ->
+            LOG.atInfo()
+                .addKeyValue("node", settings.selfId())
+                .log(
+                    "ignoring the entry for {} in cluster.nodes, because it has since moved to {}/{}",
+                    now.id(),
+                    now.api(),
+                    now.raft()));
   }
 
   /** What the peers know about this node. */

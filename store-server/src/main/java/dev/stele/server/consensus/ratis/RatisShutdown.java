@@ -18,12 +18,11 @@ record RatisShutdown(RaftServer server, RaftServer.Division division) {
 
   void run() {
     FutureTask<Void> closed =
-        new FutureTask<>(
-            () -> {
-              server.close();
-              endLateFollower();
-              return null;
-            });
+        new FutureTask<>(() -> {
+          server.close();
+          endLateFollower();
+          return null;
+        });
     // Ratis waits here for its own threads, and one of them may be stuck in a failing disk.
     Thread closer = new Thread(closed, "stele-raft-close-" + server.getId());
     closer.setDaemon(true);

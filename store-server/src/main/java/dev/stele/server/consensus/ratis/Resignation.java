@@ -65,16 +65,15 @@ public final class Resignation {
   /** Begins to {@link #handOver}, unless that is in progress. Never blocks. */
   public void giveWay() {
     if (givingWay.compareAndSet(false, true)) {
-      later(
-          () -> {
-            try {
-              handOver();
-            } catch (InterruptedException e) {
-              Thread.currentThread().interrupt();
-            } finally {
-              givingWay.set(false);
-            }
-          });
+      later(() -> {
+        try {
+          handOver();
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+        } finally {
+          givingWay.set(false);
+        }
+      });
     }
   }
 

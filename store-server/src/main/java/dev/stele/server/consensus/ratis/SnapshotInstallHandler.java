@@ -85,12 +85,11 @@ public final class SnapshotInstallHandler implements SnapshotInstalls {
         .getPeersList()
         .stream()
         .filter(peer -> !peer.getClientAddress().isEmpty())
-        .map(
-            peer ->
-                new NodeAddress(
-                    RaftIds.node(peer.getId().toStringUtf8()),
-                    peer.getClientAddress(),
-                    peer.getAddress()))
+        .map(peer ->
+            new NodeAddress(
+                RaftIds.node(peer.getId().toStringUtf8()),
+                peer.getClientAddress(),
+                peer.getAddress()))
         .toList();
   }
 

@@ -294,11 +294,10 @@ public final class AppliedIndex {
         least = groups.isEmpty() ? Long.MAX_VALUE : groups.firstKey();
         waits = !groups.isEmpty();
       }
-      late.forEach(
-          (at, reads) -> {
-            Admission denied = new Denied(Reason.NO_QUORUM, message.apply(at));
-            reads.forEach(read -> read.complete(denied));
-          });
+      late.forEach((at, reads) -> {
+        Admission denied = new Denied(Reason.NO_QUORUM, message.apply(at));
+        reads.forEach(read -> read.complete(denied));
+      });
       return waits;
     }
   }

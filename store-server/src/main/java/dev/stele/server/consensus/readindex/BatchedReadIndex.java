@@ -96,11 +96,9 @@ public final class BatchedReadIndex implements ReadIndex {
   public CompletableFuture<Admission> linearizable(long deadlineNanos) {
     return queries
         .add(deadlineNanos)
-        .orElseGet(
-            () ->
-                CompletableFuture.completedFuture(
-                    new Denied(
-                        Reason.OVERLOADED, "too many reads are waiting for a quorum check")));
+        .orElseGet(() ->
+            CompletableFuture.completedFuture(
+                new Denied(Reason.OVERLOADED, "too many reads are waiting for a quorum check")));
   }
 
   @Override

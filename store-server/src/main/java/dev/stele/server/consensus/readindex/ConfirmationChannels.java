@@ -260,15 +260,14 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
       NodeAddress node, String challenge, long deadlineNanos) {
     PeerLink stranger = new PeerLink(channels, node, tls, PeerHeaders.challenge(challenge), ticker);
     return once(stranger, BelongingRequest.getDefaultInstance(), deadlineNanos)
-        .handle(
-            (answer, failure) -> {
-              Status status = failure == null ? Status.OK : Status.fromThrowable(failure);
-              if (failure != null && status.getCode() != Status.Code.UNAUTHENTICATED) {
-                throw status.asRuntimeException();
-              }
-              Metadata trailers = failure == null ? null : Status.trailersFromThrowable(failure);
-              return Optional.ofNullable(trailers).map(given -> given.get(INTRODUCTION));
-            });
+        .handle((answer, failure) -> {
+          Status status = failure == null ? Status.OK : Status.fromThrowable(failure);
+          if (failure != null && status.getCode() != Status.Code.UNAUTHENTICATED) {
+            throw status.asRuntimeException();
+          }
+          Metadata trailers = failure == null ? null : Status.trailersFromThrowable(failure);
+          return Optional.ofNullable(trailers).map(given -> given.get(INTRODUCTION));
+        });
   }
 
   /** Asks a node for its status. It need not be in the configuration yet. */

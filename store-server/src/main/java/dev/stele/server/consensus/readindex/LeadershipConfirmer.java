@@ -109,21 +109,18 @@ public final class LeadershipConfirmer {
   public CompletableFuture<IndexAnswer> confirm(long deadlineNanos) {
     return rounds
         .add(deadlineNanos)
-        .orElseGet(
-            () ->
-                CompletableFuture.completedFuture(
-                    new NotConfirmed(
-                        Reason.OVERLOADED, "too many requests are waiting for a quorum check")));
+        .orElseGet(() ->
+            CompletableFuture.completedFuture(
+                new NotConfirmed(
+                    Reason.OVERLOADED, "too many requests are waiting for a quorum check")));
   }
 
   /** This node's vote at this moment, for a request to the leader. */
   public Optional<Vote> vote() {
     return history
         .get()
-        .map(
-            own ->
-                new Vote(
-                    memberId, raft.term(), groupId + '/' + own.clusterId() + '/' + own.epoch()));
+        .map(own ->
+            new Vote(memberId, raft.term(), groupId + '/' + own.clusterId() + '/' + own.epoch()));
   }
 
   /**
@@ -168,9 +165,8 @@ public final class LeadershipConfirmer {
       CompletableFuture<Round.State> counted =
           peers
               .ask(member, start.term(), deadline)
-              .handle(
-                  (answer, failure) ->
-                      failure == null ? round.answered(member, answer) : round.unanswered());
+              .handle((answer, failure) ->
+                  failure == null ? round.answered(member, answer) : round.unanswered());
       CompletableFuture<Void> unused = counted.thenAccept(state -> conclude(batch, round, state));
     }
   }

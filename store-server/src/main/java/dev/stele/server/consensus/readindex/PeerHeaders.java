@@ -45,9 +45,8 @@ public final class PeerHeaders {
         public void start(Listener<R> listener, Metadata headers) {
           shown
               .get()
-              .forEach(
-                  (name, value) ->
-                      headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
+              .forEach((name, value) ->
+                  headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
           super.start(listener, headers);
         }
       };

@@ -47,11 +47,10 @@ public record IndexedKinds(SortedMap<String, Boolean> kinds) {
   public void write(BinaryWriter out) {
     out.putByte(VERSION);
     out.putVarint(kinds.size());
-    kinds.forEach(
-        (kind, isComplete) -> {
-          out.putText(kind);
-          out.putByte(isComplete ? 1 : 0);
-        });
+    kinds.forEach((kind, isComplete) -> {
+      out.putText(kind);
+      out.putByte(isComplete ? 1 : 0);
+    });
   }
 
   public static IndexedKinds read(byte[] row) throws MalformedException {

@@ -144,13 +144,12 @@ public final class MetaCodec {
     if (format >= FORMAT_TENANTS) {
       out.putVarint(meta.tenants().size());
       meta.tenants()
-          .forEach(
-              (name, usage) -> {
-                out.putText(name);
-                out.putVarint(usage.facts());
-                out.putVarint(usage.bytes());
-                out.putVarint(usage.leases());
-              });
+          .forEach((name, usage) -> {
+            out.putText(name);
+            out.putVarint(usage.facts());
+            out.putVarint(usage.bytes());
+            out.putVarint(usage.leases());
+          });
     }
     if (format >= FORMAT_TIMES) {
       out.putVarint(meta.timeMillis());

@@ -305,12 +305,11 @@ public final class RocksDatabase implements AutoCloseable {
   /** The files that contain rows now. Merges replace them. */
   public List<DataFile> files() {
     return rocks.getLiveFilesMetaData().stream()
-        .map(
-            file ->
-                new DataFile(
-                    Path.of(directory.toString(), file.fileName()),
-                    new String(file.columnFamilyName(), StandardCharsets.UTF_8),
-                    file.size()))
+        .map(file ->
+            new DataFile(
+                Path.of(directory.toString(), file.fileName()),
+                new String(file.columnFamilyName(), StandardCharsets.UTF_8),
+                file.size()))
         .toList();
   }
 

@@ -206,12 +206,11 @@ public final class RocksView {
   public void scanSessions(Optional<SessionId> after, Predicate<Session> visitor) {
     try (RocksIterator iterator = database.iterator(ColumnFamily.SESSIONS, options)) {
       BinaryWriter from = new BinaryWriter(SessionId.BYTES + 1);
-      after.ifPresent(
-          id -> {
-            SessionCodec.writeKey(id, from);
-            // The next key in order.
-            from.putByte(0);
-          });
+      after.ifPresent(id -> {
+        SessionCodec.writeKey(id, from);
+        // The next key in order.
+        from.putByte(0);
+      });
       boolean wantsMore = true;
       iterator.seek(from.toBytes());
       while (wantsMore && iterator.isValid()) {

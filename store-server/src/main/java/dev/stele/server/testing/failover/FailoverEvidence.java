@@ -153,12 +153,8 @@ public final class FailoverEvidence {
     }
     // Shards move whenever a process returns, so a fixed order could miss one forever.
     Comparator<String> mostGaps =
-        Comparator.comparingLong(
-            process ->
-                -gaps.stream()
-                    .flatMap(it -> it.process().stream())
-                    .filter(process::equals)
-                    .count());
+        Comparator.comparingLong(process ->
+            -gaps.stream().flatMap(it -> it.process().stream()).filter(process::equals).count());
     Comparator<String> leastTried = Comparator.comparing(it -> outages.getOrDefault(it, 0));
     // Nor may a lease that cannot be exercised keep all attempts on its holder.
     return processes.stream()
@@ -258,10 +254,8 @@ public final class FailoverEvidence {
       if (contended.size() > 3) {
         lines.add(name + ": each of " + contended.size() + " leases went to a successor");
       } else {
-        contended.forEach(
-            it ->
-                lines.add(
-                    it.grant.description() + ": went from " + it.failover + " to a successor"));
+        contended.forEach(it ->
+            lines.add(it.grant.description() + ": went from " + it.failover + " to a successor"));
       }
       if (group.perProcess && group.expired) {
         lines.add(name + ": one per process; suspended " + String.join(", ", group.suspended));

@@ -156,9 +156,8 @@ public final class Authentication {
     return proved.isPresent()
         ? proved
         : Optional.ofNullable(headers.get(Credentials.MEMBER))
-            .filter(
-                id ->
-                    (identity.isRelay() || PeerIdentity.isRelay(id)) && connection.isCertified(id));
+            .filter(id ->
+                (identity.isRelay() || PeerIdentity.isRelay(id)) && connection.isCertified(id));
   }
 
   /** A denied node is refused without a quorum check, which may need its own calls. */

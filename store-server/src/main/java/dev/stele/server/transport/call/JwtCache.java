@@ -31,12 +31,8 @@ final class JwtCache {
 
   JwtCache(long maxBytes) {
     jwts =
-        new Lazy<>(
-            () ->
-                CacheBuilder.newBuilder()
-                    .maximumWeight(maxBytes)
-                    .weigher(JwtCache::weight)
-                    .build());
+        new Lazy<>(() ->
+            CacheBuilder.newBuilder().maximumWeight(maxBytes).weigher(JwtCache::weight).build());
   }
 
   /**
@@ -44,10 +40,9 @@ final class JwtCache {
    */
   Optional<Valid> get(String sha256, Permissions permissions, long nowMillis) {
     return Optional.ofNullable(jwts.get().getIfPresent(sha256))
-        .filter(
-            valid ->
-                nowMillis < valid.expiresAtMillis()
-                    && valid.issuer().equals(permissions.issuer(valid.iss())));
+        .filter(valid ->
+            nowMillis < valid.expiresAtMillis()
+                && valid.issuer().equals(permissions.issuer(valid.iss())));
   }
 
   /** Adds a JWT that was verified with {@code permissions}, and drops those of replaced issuers. */

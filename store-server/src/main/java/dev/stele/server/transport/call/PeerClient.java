@@ -192,14 +192,13 @@ public final class PeerClient implements AutoCloseable {
   /** Otherwise the channels to removed nodes and former addresses would accumulate. */
   private void closeIdle() {
     long now = ticker.nanos();
-    connections.forEach(
-        (target, old) -> {
-          if (now - old.lastReconnectNanos().get() > UNUSED.toNanos()
-              && old.channel().getState(false) != ConnectivityState.READY
-              && connections.remove(target, old)) {
-            old.channel().shutdown();
-          }
-        });
+    connections.forEach((target, old) -> {
+      if (now - old.lastReconnectNanos().get() > UNUSED.toNanos()
+          && old.channel().getState(false) != ConnectivityState.READY
+          && connections.remove(target, old)) {
+        old.channel().shutdown();
+      }
+    });
   }
 
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {

@@ -78,11 +78,10 @@ final class PieceWriter {
   /** The call has ended. */
   void cancel() {
     call.connection()
-        .execute(
-            () -> {
-              cancelled = true;
-              advance();
-            });
+        .execute(() -> {
+          cancelled = true;
+          advance();
+        });
   }
 
   private void extendDeadline() {

@@ -47,12 +47,11 @@ public final class RequestBytes {
       Descriptor type = prototype.getDescriptorForType();
       throw Utf8Check.find(type, bytes)
           .map(field -> new RefusedException(Reason.INVALID_FIELD, field, field + " is not UTF-8"))
-          .orElseGet(
-              () ->
-                  new RefusedException(
-                      Reason.INVALID_FIELD,
-                      "request",
-                      "not a " + type.getFullName() + ": " + e.getMessage()));
+          .orElseGet(() ->
+              new RefusedException(
+                  Reason.INVALID_FIELD,
+                  "request",
+                  "not a " + type.getFullName() + ": " + e.getMessage()));
     }
   }
 }

@@ -194,22 +194,21 @@ public final class TokenCallers {
   private Verdict evaluate(String sha256, Permissions permissions) {
     return permissions
         .holder(sha256)
-        .<Verdict>map(
-            holder ->
-                clock.millis() < holder.expiresAtMillis()
-                    ? new Valid(
-                        new Caller(holder.name(), Kind.CLIENT, sha256),
-                        holder.expiresAtMillis(),
-                        "",
-                        Optional.empty())
-                    : new Invalid(
-                        "the token of "
-                            + holder.name()
-                            + " expired at "
-                            + Instant.ofEpochMilli(holder.expiresAtMillis())
-                            + ", but this node's time is "
-                            + clock.instant().truncatedTo(ChronoUnit.MINUTES),
-                        holder.name()))
+        .<Verdict>map(holder ->
+            clock.millis() < holder.expiresAtMillis()
+                ? new Valid(
+                    new Caller(holder.name(), Kind.CLIENT, sha256),
+                    holder.expiresAtMillis(),
+                    "",
+                    Optional.empty())
+                : new Invalid(
+                    "the token of "
+                        + holder.name()
+                        + " expired at "
+                        + Instant.ofEpochMilli(holder.expiresAtMillis())
+                        + ", but this node's time is "
+                        + clock.instant().truncatedTo(ChronoUnit.MINUTES),
+                    holder.name()))
         .orElseGet(() -> new Invalid("no token has the SHA-256 " + sha256));
   }
 

@@ -151,16 +151,14 @@ final class Dispatcher {
       CompletableFuture<Reply> unused =
           resource
               .get(head)
-              .whenComplete(
-                  (reply, thrown) ->
-                      exchange.link.executeOutOfTurn(
-                          () -> {
-                            if (thrown == null) {
-                              respond(exchange, head, reply);
-                            } else {
-                              failed(exchange, head, thrown);
-                            }
-                          }));
+              .whenComplete((reply, thrown) ->
+                  exchange.link.executeOutOfTurn(() -> {
+                    if (thrown == null) {
+                      respond(exchange, head, reply);
+                    } else {
+                      failed(exchange, head, thrown);
+                    }
+                  }));
     } else {
       respond(exchange, head, dialect.noRoute(head, site.routes().methods(head.path())));
     }

@@ -97,12 +97,11 @@ abstract class Exchange {
    */
   final void ensureAdmitted() {
     if (admission == null && !over && !admit(Purpose.CALL)) {
-      link.execute(
-          () -> {
-            link.channel.flush();
-            refused = !over && admission == null;
-            reset();
-          });
+      link.execute(() -> {
+        link.channel.flush();
+        refused = !over && admission == null;
+        reset();
+      });
     }
   }
 
@@ -230,17 +229,16 @@ abstract class Exchange {
     }
     return link.channel
         .newPromise()
-        .addListener(
-            written -> {
-              unwrittenParts--;
-              if (written.isSuccess()) {
-                progressNanos = link.nanos();
-                partWritten();
-                taken.run();
-              } else {
-                close(false);
-              }
-            });
+        .addListener(written -> {
+          unwrittenParts--;
+          if (written.isSuccess()) {
+            progressNanos = link.nanos();
+            partWritten();
+            taken.run();
+          } else {
+            close(false);
+          }
+        });
   }
 
   /** The socket has taken a part of the body. */

@@ -432,11 +432,10 @@ final class Http2Handler extends Http2ConnectionHandler {
     @Override
     public void onSettingsAckRead(ChannelHandlerContext context) throws Http2Exception {
       connection()
-          .forEachActiveStream(
-              stream -> {
-                decoder().flowController().incrementWindowSize(stream, 0);
-                return true;
-              });
+          .forEachActiveStream(stream -> {
+            decoder().flowController().incrementWindowSize(stream, 0);
+            return true;
+          });
       link.flushSoon();
     }
 

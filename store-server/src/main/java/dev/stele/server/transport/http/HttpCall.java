@@ -143,12 +143,11 @@ final class HttpCall extends InboundCall {
 
   @Override
   protected void resume(Runnable step) {
-    link.execute(
-        () -> {
-          if (!over) {
-            guarded(step);
-          }
-        });
+    link.execute(() -> {
+      if (!over) {
+        guarded(step);
+      }
+    });
   }
 
   private void guarded(Runnable step) {
@@ -218,12 +217,11 @@ final class HttpCall extends InboundCall {
     Reservation held = exchange.memory.record(responsePurpose(), responseCost(own));
     ResponseBytes kept = shared == 0 ? bytes : share(bytes, held);
     unwritten.addAndGet(size + MESSAGE_OVERHEAD_BYTES);
-    answer(
-        () -> {
-          if (!over) {
-            format.send(kept, held, () -> taken(size + MESSAGE_OVERHEAD_BYTES));
-          }
-        });
+    answer(() -> {
+      if (!over) {
+        format.send(kept, held, () -> taken(size + MESSAGE_OVERHEAD_BYTES));
+      }
+    });
   }
 
   /** The size of the large parts that reach the socket without a copy of their own. */
@@ -236,9 +234,8 @@ final class HttpCall extends InboundCall {
 
   private static ResponseBytes share(ResponseBytes bytes, Reservation held) {
     List<Bytes> parts = new ArrayList<>(bytes.parts());
-    parts.replaceAll(
-        part ->
-            part.length() < SHARED_PART_BYTES ? part : Bytes.wrap(held.share(part.unsafeArray())));
+    parts.replaceAll(part ->
+        part.length() < SHARED_PART_BYTES ? part : Bytes.wrap(held.share(part.unsafeArray())));
     return new ResponseBytes(parts, bytes.sizeBytes(), bytes.totalBytes());
   }
 
@@ -247,12 +244,11 @@ final class HttpCall extends InboundCall {
     boolean crossed = left < READY_BELOW_BYTES && left + bytes >= READY_BELOW_BYTES;
     if (crossed || (left == 0 && awaitsEmpty)) {
       awaitsEmpty &= left > 0;
-      link.execute(
-          () -> {
-            if (!over && !closeCalled) {
-              arrive(() -> listener().ready());
-            }
-          });
+      link.execute(() -> {
+        if (!over && !closeCalled) {
+          arrive(() -> listener().ready());
+        }
+      });
     }
   }
 
@@ -289,13 +285,12 @@ final class HttpCall extends InboundCall {
             ? Reservation.NONE
             : exchange.memory.record(responsePurpose(), responseCost(size));
     closeCalled = true;
-    answer(
-        () -> {
-          if (!over) {
-            reader.close();
-            format.respond(response, held, trailers);
-          }
-        });
+    answer(() -> {
+      if (!over) {
+        reader.close();
+        format.respond(response, held, trailers);
+      }
+    });
   }
 
   private void writeStatus(Status status, Metadata trailers) {
@@ -385,11 +380,10 @@ final class HttpCall extends InboundCall {
 
     @Override
     public void refuse(Failure failure) {
-      arrive(
-          () -> {
-            HttpCall.this.refuse(failure);
-            listener().refused();
-          });
+      arrive(() -> {
+        HttpCall.this.refuse(failure);
+        listener().refused();
+      });
     }
 
     @Override

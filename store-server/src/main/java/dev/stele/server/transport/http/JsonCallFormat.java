@@ -124,15 +124,13 @@ final class JsonCallFormat implements CallFormat {
     busy = true;
     exchange.memory.retain();
     CompletableFuture<ByteBuf> unused =
-        json.whenComplete(
-            (text, thrown) ->
-                exchange.link.execute(
-                    () -> {
-                      converted(json, held, taken);
-                      exchange.memory.close();
-                      busy = false;
-                      advance();
-                    }));
+        json.whenComplete((text, thrown) ->
+            exchange.link.execute(() -> {
+              converted(json, held, taken);
+              exchange.memory.close();
+              busy = false;
+              advance();
+            }));
   }
 
   /** Any thread. */

@@ -120,11 +120,10 @@ final class Link {
   void flushSoon() {
     if (!flushIsDue) {
       flushIsDue = true;
-      execute(
-          () -> {
-            flushIsDue = false;
-            channel.flush();
-          });
+      execute(() -> {
+        flushIsDue = false;
+        channel.flush();
+      });
     }
   }
 

@@ -42,19 +42,17 @@ final class PausableSteps {
 
   /** Runs {@code step} on the event loop: at once, unless a node is paused. */
   void arrive(Runnable step) {
-    delivery.arrive(
-        () -> {
-          if (inLoop.getAsBoolean() && released.get() == 0) {
-            step.run();
-            return;
-          }
-          released.incrementAndGet();
-          loop.execute(
-              () -> {
-                released.decrementAndGet();
-                step.run();
-              });
-        });
+    delivery.arrive(() -> {
+      if (inLoop.getAsBoolean() && released.get() == 0) {
+        step.run();
+        return;
+      }
+      released.incrementAndGet();
+      loop.execute(() -> {
+        released.decrementAndGet();
+        step.run();
+      });
+    });
   }
 
   void answer(Runnable step) {

@@ -31,12 +31,11 @@ final class ProtocolSwitch extends ByteToMessageDecoder {
   public void handlerAdded(ChannelHandlerContext context) {
     long acceptedNanos = link.nanos();
     timeout =
-        link.every(
-            () -> {
-              if (link.hasPassed(CallLimits.REQUEST_TIME, acceptedNanos)) {
-                Link.cut(link.channel);
-              }
-            });
+        link.every(() -> {
+          if (link.hasPassed(CallLimits.REQUEST_TIME, acceptedNanos)) {
+            Link.cut(link.channel);
+          }
+        });
   }
 
   @Override

@@ -69,11 +69,10 @@ public record RequestHead(
     Map<String, List<String>> query = new LinkedHashMap<>();
     parts
         .parameters()
-        .forEach(
-            (name, values) -> {
-              String field = utf8("query", name);
-              query.put(field, values.stream().map(value -> utf8(field, value)).toList());
-            });
+        .forEach((name, values) -> {
+          String field = utf8("query", name);
+          query.put(field, values.stream().map(value -> utf8(field, value)).toList());
+        });
     return new RequestHead(method, utf8("path", parts.path()), query, headers, target, connection);
   }
 

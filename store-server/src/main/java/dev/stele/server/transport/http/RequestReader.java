@@ -330,40 +330,35 @@ final class RequestReader {
     memory.retain();
     long reserved = reservedBytes;
     CompletableFuture<byte[]> unused =
-        message.whenComplete(
-            (bytes, thrown) -> {
-              // The result may wait long for the connection's turn. Without memory, it is dropped
-              // and made again.
-              int size = bytes == null ? 0 : bytes.length;
-              Reservation meanwhile =
-                  size <= reserved ? Reservation.NONE : memory.tryReserve(Purpose.REQUEST, size);
-              if (meanwhile == null) {
-                resumeWith(
-                    () -> {
-                      if (isOpen()
-                          && reserve(cost(size, USUAL_FIELDS), () -> convertAgain(framed))) {
-                        convert(framed);
-                      }
-                    });
-              } else {
-                resumeWith(
-                    () -> {
-                      meanwhile.close();
-                      converted(framed, message);
-                    });
+        message.whenComplete((bytes, thrown) -> {
+          // The result may wait long for the connection's turn. Without memory, it is dropped
+          // and made again.
+          int size = bytes == null ? 0 : bytes.length;
+          Reservation meanwhile =
+              size <= reserved ? Reservation.NONE : memory.tryReserve(Purpose.REQUEST, size);
+          if (meanwhile == null) {
+            resumeWith(() -> {
+              if (isOpen() && reserve(cost(size, USUAL_FIELDS), () -> convertAgain(framed))) {
+                convert(framed);
               }
             });
+          } else {
+            resumeWith(() -> {
+              meanwhile.close();
+              converted(framed, message);
+            });
+          }
+        });
   }
 
   /** Ends the pause for a conversion. Any thread. */
   private void resumeWith(Runnable step) {
-    exchange.link.connection.execute(
-        () -> {
-          paused = false;
-          step.run();
-          memory.close();
-          drain();
-        });
+    exchange.link.connection.execute(() -> {
+      paused = false;
+      step.run();
+      memory.close();
+      drain();
+    });
   }
 
   private void convertAgain(byte[] framed) {

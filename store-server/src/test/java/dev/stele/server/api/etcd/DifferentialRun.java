@@ -170,15 +170,14 @@ final class DifferentialRun {
 
   private static boolean hasOverlookedDelete(TxnRequest txn, boolean nested) {
     return Stream.concat(txn.getSuccessList().stream(), txn.getFailureList().stream())
-        .anyMatch(
-            op ->
-                op.hasRequestTxn()
-                    ? hasOverlookedDelete(op.getRequestTxn(), true)
-                    : op.hasRequestDeleteRange()
-                        && (nested
-                            || op.getRequestDeleteRange()
-                                .getRangeEnd()
-                                .equals(RandomRequests.TO_THE_END)));
+        .anyMatch(op ->
+            op.hasRequestTxn()
+                ? hasOverlookedDelete(op.getRequestTxn(), true)
+                : op.hasRequestDeleteRange()
+                    && (nested
+                        || op.getRequestDeleteRange()
+                            .getRangeEnd()
+                            .equals(RandomRequests.TO_THE_END)));
   }
 
   private void agree(Message request, Object actual, Object expected) {
@@ -241,11 +240,10 @@ final class DifferentialRun {
 
   private static MethodDescriptor<?, ?> method(Message request) {
     return METHODS.stream()
-        .filter(
-            method ->
-                ((MethodDescriptor.PrototypeMarshaller<?>) method.getRequestMarshaller())
-                    .getMessageClass()
-                    .isInstance(request))
+        .filter(method ->
+            ((MethodDescriptor.PrototypeMarshaller<?>) method.getRequestMarshaller())
+                .getMessageClass()
+                .isInstance(request))
         .findFirst()
         .orElseThrow();
   }

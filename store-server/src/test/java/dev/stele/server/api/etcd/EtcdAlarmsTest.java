@@ -67,12 +67,11 @@ final class EtcdAlarmsTest {
         .atMost(MAX_WAIT)
         .pollInterval(Duration.ofMillis(500))
         .ignoreException(StatusRuntimeException.class)
-        .untilAsserted(
-            () -> {
-              for (int node = 0; node < cluster.size(); node++) {
-                assertReports(cluster, node, isFull);
-              }
-            });
+        .untilAsserted(() -> {
+          for (int node = 0; node < cluster.size(); node++) {
+            assertReports(cluster, node, isFull);
+          }
+        });
   }
 
   private void assertReports(LocalCluster cluster, int node, boolean isFull) throws Exception {

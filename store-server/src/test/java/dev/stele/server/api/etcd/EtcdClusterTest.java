@@ -76,27 +76,25 @@ final class EtcdClusterTest {
         .atMost(Duration.ofSeconds(60))
         .pollDelay(Duration.ZERO)
         .ignoreExceptionsMatching(e -> Status.fromThrowable(e).getCode() == Status.Code.UNAVAILABLE)
-        .until(
-            () -> {
-              check.run();
-              return true;
-            });
+        .until(() -> {
+          check.run();
+          return true;
+        });
   }
 
   @Test
   void everyNodeWritesTheLargestValueAndThenReadsItLocally() {
     String value = "v".repeat(Limits.ETCD_REQUEST_CEILING_BYTES - 1);
     for (EtcdStubs node : nodes) {
-      despiteElections(
-          () -> {
-            long first = node.kv().put(put("k", value).build()).getHeader().getRevision();
-            KeyValue read = node.kv().range(get("k").setSerializable(true).build()).getKvs(0);
-            PutResponse second = node.kv().put(put("k", "").setPrevKv(true).build());
+      despiteElections(() -> {
+        long first = node.kv().put(put("k", value).build()).getHeader().getRevision();
+        KeyValue read = node.kv().range(get("k").setSerializable(true).build()).getKvs(0);
+        PutResponse second = node.kv().put(put("k", "").setPrevKv(true).build());
 
-            assertThat(read.getModRevision()).isEqualTo(first);
-            assertThat(read.getValue().size()).isEqualTo(value.length());
-            assertThat(second.getPrevKv().equals(read)).isTrue();
-          });
+        assertThat(read.getModRevision()).isEqualTo(first);
+        assertThat(read.getValue().size()).isEqualTo(value.length());
+        assertThat(second.getPrevKv().equals(read)).isTrue();
+      });
       assertThat(refusal(() -> node.kv().put(put("k", value + "v").build())))
           .isEqualTo("INVALID_ARGUMENT etcdserver: request is too large");
     }
@@ -121,17 +119,14 @@ final class EtcdClusterTest {
     for (EtcdStubs node : nodes) {
       Awaitility.await()
           .atMost(EtcdStubs.TIMEOUT)
-          .untilAsserted(
-              () -> {
-                List<Member> members =
-                    node.cluster()
-                        .memberList(MemberListRequest.getDefaultInstance())
-                        .getMembersList();
-                assertThat(members).map(Member::getID).containsExactlyInAnyOrderElementsOf(ids);
-                assertThat(members)
-                    .flatMap(Member::getClientURLsList)
-                    .containsExactlyInAnyOrderElementsOf(urls);
-              });
+          .untilAsserted(() -> {
+            List<Member> members =
+                node.cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersList();
+            assertThat(members).map(Member::getID).containsExactlyInAnyOrderElementsOf(ids);
+            assertThat(members)
+                .flatMap(Member::getClientURLsList)
+                .containsExactlyInAnyOrderElementsOf(urls);
+          });
     }
   }
 
@@ -141,15 +136,14 @@ final class EtcdClusterTest {
 
   @Test
   void hashesAgreeAtOneRevisionAndChangeWithTheKeys() {
-    despiteElections(
-        () -> {
-          long first = nodes.get(0).kv().put(put("hashed", "a").build()).getHeader().getRevision();
-          long second = nodes.get(0).kv().put(put("hashed", "b").build()).getHeader().getRevision();
+    despiteElections(() -> {
+      long first = nodes.get(0).kv().put(put("hashed", "a").build()).getHeader().getRevision();
+      long second = nodes.get(0).kv().put(put("hashed", "b").build()).getHeader().getRevision();
 
-          assertThat(nodes.stream().map(node -> hash(node, first)).distinct())
-              .hasSize(1)
-              .doesNotContain(hash(nodes.get(1), second));
-        });
+      assertThat(nodes.stream().map(node -> hash(node, first)).distinct())
+          .hasSize(1)
+          .doesNotContain(hash(nodes.get(1), second));
+    });
   }
 
   private static int hash(EtcdStubs node, long revision) {
@@ -174,19 +168,15 @@ final class EtcdClusterTest {
     Awaitility.await()
         .atMost(Duration.ofSeconds(60))
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-        .until(
-            () -> {
-              target
-                  .maintenance()
-                  .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(id).build());
-              return status(target).getLeader() == id;
-            });
+        .until(() -> {
+          target.maintenance().moveLeader(MoveLeaderRequest.newBuilder().setTargetID(id).build());
+          return status(target).getLeader() == id;
+        });
     assertThat(
-            refusal(
-                () ->
-                    target
-                        .maintenance()
-                        .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(1).build())))
+            refusal(() ->
+                target
+                    .maintenance()
+                    .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(1).build())))
         .isEqualTo("FAILED_PRECONDITION etcdserver: bad leader transferee");
   }
 
@@ -265,13 +255,12 @@ final class EtcdClusterTest {
             .build();
 
     assertThat(
-            refusal(
-                () ->
-                    ClientCalls.blockingUnaryCall(
-                        nodes.get(0).channel,
-                        add,
-                        CallOptions.DEFAULT,
-                        StatusRequest.getDefaultInstance())))
+            refusal(() ->
+                ClientCalls.blockingUnaryCall(
+                    nodes.get(0).channel,
+                    add,
+                    CallOptions.DEFAULT,
+                    StatusRequest.getDefaultInstance())))
         .startsWith("UNIMPLEMENTED stele: ")
         .endsWith("use 'stele cluster add'");
   }
@@ -310,14 +299,11 @@ final class EtcdClusterTest {
     try {
       Awaitility.await()
           .atMost(EtcdStubs.TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(
-                          refusal(
-                              () ->
-                                  needingLeader(node)
-                                      .range(get("brief").setSerializable(true).build())))
-                      .isEqualTo("UNAVAILABLE etcdserver: no leader"));
+          .untilAsserted(() ->
+              assertThat(
+                      refusal(() ->
+                          needingLeader(node).range(get("brief").setSerializable(true).build())))
+                  .isEqualTo("UNAVAILABLE etcdserver: no leader"));
 
       // The node forgets its leader after the election timeout of 1 to 2 s.
       assertThat(Duration.ofNanos(System.nanoTime() - began))
@@ -341,10 +327,9 @@ final class EtcdClusterTest {
       assertThat(node.kv().range(local).getCount()).isEqualTo(1);
       Awaitility.await()
           .atMost(EtcdStubs.TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(refusal(() -> needingLeader(node).range(local)))
-                      .isEqualTo("UNAVAILABLE etcdserver: no leader"));
+          .untilAsserted(() ->
+              assertThat(refusal(() -> needingLeader(node).range(local)))
+                  .isEqualTo("UNAVAILABLE etcdserver: no leader"));
     } finally {
       cluster.mend();
     }

@@ -231,11 +231,10 @@ final class EtcdDifferentialFaultsTest {
     advanceRevision(leader, inStele(stores.revision()) + HistoryDistance.REVISIONS);
     stores
         .eventually("the values are in RocksDB's files")
-        .until(
-            () ->
-                status().getNodesList().stream()
-                    .filter(NodeStatus::getHealthy)
-                    .allMatch(it -> it.getDurable() >= written));
+        .until(() ->
+            status().getNodesList().stream()
+                .filter(NodeStatus::getHealthy)
+                .allMatch(it -> it.getDurable() >= written));
     for (int node : cluster.running()) {
       stores.use(node);
       double rows = cluster.metric(node, "stele_store_rows_read_total");
@@ -297,10 +296,9 @@ final class EtcdDifferentialFaultsTest {
   private Stream<Event> agedChanges() {
     return stores.etcdEvents(past).stream()
         .filter(Event::hasPrevKv)
-        .filter(
-            it ->
-                inStele(it.getKv().getModRevision()) - inStele(it.getPrevKv().getModRevision())
-                    > HistoryDistance.REVISIONS);
+        .filter(it ->
+            inStele(it.getKv().getModRevision()) - inStele(it.getPrevKv().getModRevision())
+                > HistoryDistance.REVISIONS);
   }
 
   private interface Step {
@@ -379,10 +377,9 @@ final class EtcdDifferentialFaultsTest {
     cluster.restart();
     stores
         .eventually("n" + node + " votes again")
-        .until(
-            () ->
-                status().getNodesList().stream()
-                    .noneMatch(it -> it.getRole() == NodeStatus.Role.LEARNER));
+        .until(() ->
+            status().getNodesList().stream()
+                .noneMatch(it -> it.getRole() == NodeStatus.Role.LEARNER));
     compare();
   }
 

@@ -191,14 +191,13 @@ final class EtcdGatewayTest {
         .startsWith("504");
     // Scrapes within a second share one page, which another test may have asked for.
     Awaitility.await()
-        .untilAsserted(
-            () ->
-                assertThat(send(client, at("/metrics")).lines())
-                    .filteredOn(line -> line.startsWith("grpc_server_handled_total"))
-                    .filteredOn(line -> line.contains("'LeaseLeases'") && !line.endsWith(" 0.0"))
-                    .singleElement()
-                    .asString()
-                    .contains("grpc_code='Canceled'"));
+        .untilAsserted(() ->
+            assertThat(send(client, at("/metrics")).lines())
+                .filteredOn(line -> line.startsWith("grpc_server_handled_total"))
+                .filteredOn(line -> line.contains("'LeaseLeases'") && !line.endsWith(" 0.0"))
+                .singleElement()
+                .asString()
+                .contains("grpc_code='Canceled'"));
   }
 
   @Test
@@ -275,10 +274,9 @@ final class EtcdGatewayTest {
     URI metrics = URI.create("http://" + cluster.node(0).httpAddress() + "/metrics");
     Awaitility.await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () ->
-                assertThat(send(client, HttpRequest.newBuilder(metrics)))
-                    .contains("stele_alarm{alarm='ANONYMOUS_ACCESS',node='n0'} " + value));
+        .untilAsserted(() ->
+            assertThat(send(client, HttpRequest.newBuilder(metrics)))
+                .contains("stele_alarm{alarm='ANONYMOUS_ACCESS',node='n0'} " + value));
   }
 
   @Test

@@ -262,13 +262,8 @@ final class EtcdLeaseTest {
       await()
           .atMost(MAX_WAIT)
           .ignoreExceptions()
-          .until(
-              () ->
-                  survivor
-                      .locks()
-                      .withDeadlineAfter(1, TimeUnit.SECONDS)
-                      .unlock(unlock)
-                      .hasHeader());
+          .until(() ->
+              survivor.locks().withDeadlineAfter(1, TimeUnit.SECONDS).unlock(unlock).hasHeader());
       assertThat(waiter.next().getKey()).isEqualTo(bytes("failover/" + Long.toHexString(lease)));
       try (var renewals = survivor.open(LeaseGrpc.getLeaseKeepAliveMethod())) {
         assertThat(renewals.send(renewal(lease)).next().getTTL()).isEqualTo(LONG_TTL);

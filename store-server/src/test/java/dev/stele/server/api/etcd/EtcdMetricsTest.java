@@ -70,13 +70,12 @@ final class EtcdMetricsTest {
   }
 
   private static void awaitPositive(LocalCluster cluster, String... series) {
-    eventually(
-        () -> {
-          Map<String, Double> samples = samples(cluster);
-          for (String name : series) {
-            assertThat(samples.get(name)).as(name).isPositive();
-          }
-        });
+    eventually(() -> {
+      Map<String, Double> samples = samples(cluster);
+      for (String name : series) {
+        assertThat(samples.get(name)).as(name).isPositive();
+      }
+    });
   }
 
   @Test
@@ -114,11 +113,10 @@ final class EtcdMetricsTest {
 
       cluster.kill(1);
 
-      eventually(
-          () ->
-              assertThat(samples(cluster))
-                  .containsEntry("etcd_server_has_leader", 0.0)
-                  .containsEntry("etcd_server_is_leader", 0.0));
+      eventually(() ->
+          assertThat(samples(cluster))
+              .containsEntry("etcd_server_has_leader", 0.0)
+              .containsEntry("etcd_server_is_leader", 0.0));
       etcd.with("hasleader", "true");
       // This put arrives before the node counts as leaderless, and must not wait for its deadline.
       PutRequest put = PutRequest.newBuilder().setKey(EtcdCaller.bytes("a")).build();
@@ -147,11 +145,10 @@ final class EtcdMetricsTest {
 
         cluster.kill(1);
 
-        eventually(
-            () ->
-                assertThat(get(query + "ALERTS"))
-                    .contains("NoLeader", "PeerDown")
-                    .doesNotContain("Full"));
+        eventually(() ->
+            assertThat(get(query + "ALERTS"))
+                .contains("NoLeader", "PeerDown")
+                .doesNotContain("Full"));
       } finally {
         prometheus.destroyForcibly().waitFor();
       }

@@ -58,13 +58,12 @@ final class EtcdTenantsTest {
   private static EtcdCaller tenant(String name, String limits) throws Exception {
     await()
         .atMost(MAX_WAIT)
-        .until(
-            () ->
-                cluster
-                        .node(cluster.awaitLeader(MAX_WAIT))
-                        .putPermission("tenant/" + name, "etcd /" + name + "/\n" + limits, MAX_WAIT)
-                        .join()
-                    instanceof Proposal.Decided);
+        .until(() ->
+            cluster
+                    .node(cluster.awaitLeader(MAX_WAIT))
+                    .putPermission("tenant/" + name, "etcd /" + name + "/\n" + limits, MAX_WAIT)
+                    .join()
+                instanceof Proposal.Decided);
     TlsFiles files = cluster.client(name, List.of("read tenant:" + name, "write tenant:" + name));
     return new EtcdCaller(
         cluster,

@@ -241,13 +241,12 @@ final class LargeResponsesTest {
             .build();
 
     assertThat(
-            refusal(
-                () ->
-                    ClientCalls.blockingUnaryCall(
-                        node.channel,
-                        raw,
-                        CallOptions.DEFAULT,
-                        BytesValue.of(ByteString.copyFrom(request)))))
+            refusal(() ->
+                ClientCalls.blockingUnaryCall(
+                    node.channel,
+                    raw,
+                    CallOptions.DEFAULT,
+                    BytesValue.of(ByteString.copyFrom(request)))))
         .startsWith("INVALID_ARGUMENT");
   }
 

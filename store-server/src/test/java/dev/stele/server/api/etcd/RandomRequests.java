@@ -115,11 +115,10 @@ final class RandomRequests {
 
   Message nextWrite() {
     return Stream.generate(this::next)
-        .filter(
-            it ->
-                it instanceof PutRequest
-                    || it instanceof DeleteRangeRequest
-                    || it instanceof TxnRequest)
+        .filter(it ->
+            it instanceof PutRequest
+                || it instanceof DeleteRangeRequest
+                || it instanceof TxnRequest)
         .findFirst()
         .orElseThrow();
   }

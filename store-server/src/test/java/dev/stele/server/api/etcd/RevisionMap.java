@@ -58,17 +58,15 @@ final class RevisionMap {
     Message.Builder copy = message.toBuilder();
     message
         .getAllFields()
-        .forEach(
-            (field, value) -> {
-              if (value instanceof Message inner) {
-                copy.setField(field, map(inner, mapping));
-              } else if (value instanceof List<?> list && list.get(0) instanceof Message) {
-                copy.setField(
-                    field, list.stream().map(each -> map((Message) each, mapping)).toList());
-              } else if (field.getName().endsWith("revision") && (Long) value > 0) {
-                copy.setField(field, mapping.apply(field, (Long) value));
-              }
-            });
+        .forEach((field, value) -> {
+          if (value instanceof Message inner) {
+            copy.setField(field, map(inner, mapping));
+          } else if (value instanceof List<?> list && list.get(0) instanceof Message) {
+            copy.setField(field, list.stream().map(each -> map((Message) each, mapping)).toList());
+          } else if (field.getName().endsWith("revision") && (Long) value > 0) {
+            copy.setField(field, mapping.apply(field, (Long) value));
+          }
+        });
     return copy.build();
   }
 }

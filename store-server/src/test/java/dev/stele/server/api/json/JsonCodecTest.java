@@ -228,11 +228,10 @@ final class JsonCodecTest {
             "read.at", query("read.local", "", "read.at", "1"),
             "read.atLeast", query("read", "{}", "read.atLeast", "1"),
             "prefix.x", query("prefix.x", "a"))
-        .forEach(
-            (field, query) ->
-                assertThat(
-                        failure(() -> QueryReader.read(ListRequest.getDefaultInstance(), query))
-                            .field())
-                    .isEqualTo(field));
+        .forEach((field, query) ->
+            assertThat(
+                    failure(() -> QueryReader.read(ListRequest.getDefaultInstance(), query))
+                        .field())
+                .isEqualTo(field));
   }
 }

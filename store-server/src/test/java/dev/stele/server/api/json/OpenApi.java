@@ -219,16 +219,15 @@ final class OpenApi {
     Stream.concat(sent.stream(), received.stream())
         .distinct()
         .sorted(Comparator.comparing(OpenApi::name))
-        .forEach(
-            type -> {
-              ObjectNode schema =
-                  type instanceof Descriptor message
-                      ? message(message)
-                      : constants((EnumDescriptor) type);
-              if (schemas.replace(name(type), schema) != null) {
-                throw new IllegalStateException("two schemas are named " + name(type));
-              }
-            });
+        .forEach(type -> {
+          ObjectNode schema =
+              type instanceof Descriptor message
+                  ? message(message)
+                  : constants((EnumDescriptor) type);
+          if (schemas.replace(name(type), schema) != null) {
+            throw new IllegalStateException("two schemas are named " + name(type));
+          }
+        });
     return components;
   }
 

@@ -31,11 +31,9 @@ final class OpenApiTest {
     JsonNode paths = document().get("paths");
     assertThat(paths)
         .hasSize(JsonRoutes.ALL.size() + 1)
-        .allSatisfy(
-            path ->
-                assertThat(
-                        path.path(path.has("post") ? "post" : "get").path("description").asText())
-                    .endsWith("."));
+        .allSatisfy(path ->
+            assertThat(path.path(path.has("post") ? "post" : "get").path("description").asText())
+                .endsWith("."));
     assertThat(paths.get("/v1/leases/acquire").at("/post/description").asText())
         .contains("`waitMillis`");
   }

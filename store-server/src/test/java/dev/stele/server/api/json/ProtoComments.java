@@ -57,12 +57,10 @@ final class ProtoComments {
 
   private static String inJson(String comment) {
     return CODE.matcher(comment)
-        .replaceAll(
-            code ->
-                Matcher.quoteReplacement(
-                    UNDERSCORE
-                        .matcher(code.group())
-                        .replaceAll(
-                            letter -> "" + Character.toUpperCase(letter.group(1).charAt(0)))));
+        .replaceAll(code ->
+            Matcher.quoteReplacement(
+                UNDERSCORE
+                    .matcher(code.group())
+                    .replaceAll(letter -> "" + Character.toUpperCase(letter.group(1).charAt(0)))));
   }
 }

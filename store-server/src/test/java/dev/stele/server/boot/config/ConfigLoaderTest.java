@@ -47,14 +47,13 @@ final class ConfigLoaderTest {
     try (Stream<Path> releases = Files.list(RELEASED).filter(Files::isDirectory)) {
       assertThat(releases.map(release -> release.resolve(SHIPPED.getFileName())))
           .isNotEmpty()
-          .allSatisfy(
-              file -> {
-                assertThat(effective(ConfigSources.none().withFile(file))).isEqualTo(defaults);
-                assertThat(VARIABLE.matcher(Files.readString(file)).results())
-                    .extracting(found -> found.group(1))
-                    .isNotEmpty()
-                    .isSubsetOf(variables);
-              });
+          .allSatisfy(file -> {
+            assertThat(effective(ConfigSources.none().withFile(file))).isEqualTo(defaults);
+            assertThat(VARIABLE.matcher(Files.readString(file)).results())
+                .extracting(found -> found.group(1))
+                .isNotEmpty()
+                .isSubsetOf(variables);
+          });
     }
   }
 
@@ -184,11 +183,10 @@ final class ConfigLoaderTest {
     Stream.of(Stream.of("stele", "stele-cluste", "stele-nod"), keys, groups)
         .flatMap(names -> names)
         .distinct()
-        .forEach(
-            service ->
-                assertThat(problems(ConfigSources.none().withEnvironment(ofService(service))))
-                    .as(service)
-                    .isEmpty());
+        .forEach(service ->
+            assertThat(problems(ConfigSources.none().withEnvironment(ofService(service))))
+                .as(service)
+                .isEmpty());
   }
 
   /** The variables of a pod that was started after {@code service}. */

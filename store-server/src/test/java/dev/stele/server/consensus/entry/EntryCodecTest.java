@@ -194,15 +194,14 @@ final class EntryCodecTest {
 
   @Test
   void onDiskBytesAreStable() {
-    GOLDEN.forEach(
-        (kind, golden) -> {
-          byte[] encoded = EntryCodec.encode(STAMP, List.of(golden.command()));
-          assertThat(HexFormat.of().formatHex(encoded))
-              .as(kind.getSimpleName())
-              .isEqualTo(golden.hex());
-          assertThat(EntryCodec.decode(HexFormat.of().parseHex(golden.hex())).commands())
-              .containsExactly(golden.command());
-        });
+    GOLDEN.forEach((kind, golden) -> {
+      byte[] encoded = EntryCodec.encode(STAMP, List.of(golden.command()));
+      assertThat(HexFormat.of().formatHex(encoded))
+          .as(kind.getSimpleName())
+          .isEqualTo(golden.hex());
+      assertThat(EntryCodec.decode(HexFormat.of().parseHex(golden.hex())).commands())
+          .containsExactly(golden.command());
+    });
   }
 
   @Property

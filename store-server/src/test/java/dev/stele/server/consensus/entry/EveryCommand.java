@@ -130,9 +130,8 @@ final class EveryCommand {
                 texts(),
                 texts().list().ofMaxSize(3),
                 Arbitraries.longs().greaterOrEqual(1))
-            .as(
-                (name, hash, groups, issued) ->
-                    new Principal(name, Principal.Kind.CLIENT, hash, groups, issued));
+            .as((name, hash, groups, issued) ->
+                new Principal(name, Principal.Kind.CLIENT, hash, groups, issued));
     Arbitrary<Command> commands =
         Arbitraries.oneOf(puts().map(c -> (Command) c), onces().map(c -> c));
     return Combinators.combine(Arbitraries.oneOf(callers, withJwt), commands)
@@ -198,10 +197,9 @@ final class EveryCommand {
 
   private static Arbitrary<CheckpointLease> checkpoints() {
     return Combinators.combine(numbers(), leases(), numbers().optional())
-        .as(
-            (term, lease, remaining) ->
-                new CheckpointLease(
-                    term, lease, remaining.map(OptionalLong::of).orElse(OptionalLong.empty())));
+        .as((term, lease, remaining) ->
+            new CheckpointLease(
+                term, lease, remaining.map(OptionalLong::of).orElse(OptionalLong.empty())));
   }
 
   private static Arbitrary<RegisterMember> registrations() {
@@ -246,10 +244,9 @@ final class EveryCommand {
 
   private static Arbitrary<DrainClaim> drains() {
     return Combinators.combine(keys(), numbers().optional(), numbers())
-        .as(
-            (key, epoch, deadline) ->
-                new DrainClaim(
-                    key, epoch.map(OptionalLong::of).orElse(OptionalLong.empty()), deadline));
+        .as((key, epoch, deadline) ->
+            new DrainClaim(
+                key, epoch.map(OptionalLong::of).orElse(OptionalLong.empty()), deadline));
   }
 
   private static Arbitrary<ReleaseClaim> claimReleases() {
@@ -320,9 +317,8 @@ final class EveryCommand {
             Arbitraries.integers().greaterOrEqual(0),
             kinds(),
             Arbitraries.of("", "open", "observe", "enforce"))
-        .as(
-            (id, epoch, level, kinds, auth) ->
-                new FormCluster(new ClusterIdentity(wellFormed(id), epoch), level, kinds, auth));
+        .as((id, epoch, level, kinds, auth) ->
+            new FormCluster(new ClusterIdentity(wellFormed(id), epoch), level, kinds, auth));
   }
 
   private static Arbitrary<Put> puts() {
@@ -337,10 +333,8 @@ final class EveryCommand {
 
   private static Arbitrary<Delete> deletes() {
     return Combinators.combine(ranges(), numbers().optional(), leases().list().ofMaxSize(3))
-        .as(
-            (range, revision, guards) ->
-                new Delete(
-                    range, revision.map(OptionalLong::of).orElse(OptionalLong.empty()), guards));
+        .as((range, revision, guards) ->
+            new Delete(range, revision.map(OptionalLong::of).orElse(OptionalLong.empty()), guards));
   }
 
   private static Arbitrary<Txn> txns() {

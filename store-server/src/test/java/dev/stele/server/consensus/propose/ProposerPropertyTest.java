@@ -88,13 +88,12 @@ final class ProposerPropertyTest {
       made.forEach(proposals::putAll);
       raft.join();
       // Each caller gets the result of its own command.
-      proposals.forEach(
-          (future, key) -> {
-            Proposal proposal = future.join();
-            assertThat(proposal).isInstanceOf(Proposal.Decided.class);
-            Put.Written written = (Put.Written) ((Proposal.Decided) proposal).result();
-            assertThat(decided.get((int) written.revision())).isEqualTo(key);
-          });
+      proposals.forEach((future, key) -> {
+        Proposal proposal = future.join();
+        assertThat(proposal).isInstanceOf(Proposal.Decided.class);
+        Put.Written written = (Put.Written) ((Proposal.Decided) proposal).result();
+        assertThat(decided.get((int) written.revision())).isEqualTo(key);
+      });
     }
     Set<String> distinct = new HashSet<>(decided);
     assertThat(distinct).hasSize(callers * each).hasSameSizeAs(decided);
@@ -173,11 +172,10 @@ final class ProposerPropertyTest {
     try (DeadlineSweeper sweep = new DeadlineSweeper(ticker, FAULTS);
         Proposer proposer =
             proposer(log, new StoreClock(onceTheSweepSleeps, () -> 0, () -> 0), ticker, sweep)) {
-      sweep.add(
-          now -> {
-            sweeper.set(Thread.currentThread());
-            return false;
-          });
+      sweep.add(now -> {
+        sweeper.set(Thread.currentThread());
+        return false;
+      });
       sweep.start();
       await().until(() -> sweeper.get() != null);
       proposer.start(THREAD);

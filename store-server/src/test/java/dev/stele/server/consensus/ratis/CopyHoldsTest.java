@@ -95,14 +95,13 @@ final class CopyHoldsTest {
 
   @Test
   void failedCheckpointRetainsNoLog() {
-    assertThatThrownBy(
-            () ->
-                holds.take(
-                    () -> {
-                      throw new IOException("no room");
-                    },
-                    70,
-                    () -> {}))
+    assertThatThrownBy(() ->
+            holds.take(
+                () -> {
+                  throw new IOException("no room");
+                },
+                70,
+                () -> {}))
         .hasMessage("no room");
     assertThat(holds.first()).isEqualTo(Long.MAX_VALUE);
   }

@@ -144,17 +144,16 @@ public final class TestCluster implements AutoCloseable {
         .atMost(Duration.ofSeconds(30))
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(10))
-        .until(
-            () -> {
-              TestNode leader = leader();
-              last[0] =
-                  TestNode.now(
-                      leader
-                          .consensus
-                          .log()
-                          .propose(put, TestNode.deadlineNanos(Duration.ofSeconds(10))));
-              return last[0] instanceof Decided;
-            });
+        .until(() -> {
+          TestNode leader = leader();
+          last[0] =
+              TestNode.now(
+                  leader
+                      .consensus
+                      .log()
+                      .propose(put, TestNode.deadlineNanos(Duration.ofSeconds(10))));
+          return last[0] instanceof Decided;
+        });
     Decided decided = (Decided) last[0];
     assertThat(decided.result()).isNotInstanceOf(Refusal.class);
     return decided;
@@ -166,10 +165,9 @@ public final class TestCluster implements AutoCloseable {
         .atMost(Duration.ofSeconds(30))
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(10))
-        .until(
-            () ->
-                up().stream().map(node -> node.store.applied()).distinct().count() == 1
-                    && up().stream().map(node -> States.of(node.store)).distinct().count() == 1);
+        .until(() ->
+            up().stream().map(node -> node.store.applied()).distinct().count() == 1
+                && up().stream().map(node -> States.of(node.store)).distinct().count() == 1);
   }
 
   @Override

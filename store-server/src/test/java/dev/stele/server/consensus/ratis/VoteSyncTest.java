@@ -107,11 +107,10 @@ final class VoteSyncTest {
       Future<?> first = threads.submit(() -> votes.syncBeforeSend());
       assertThat(begun.await(10, TimeUnit.SECONDS)).isTrue();
       Future<List<Path>> second =
-          threads.submit(
-              () -> {
-                votes.syncBeforeSend();
-                return List.copyOf(synced);
-              });
+          threads.submit(() -> {
+            votes.syncBeforeSend();
+            return List.copyOf(synced);
+          });
       finish.countDown();
       first.get(10, TimeUnit.SECONDS);
       assertThat(second.get(10, TimeUnit.SECONDS)).containsExactly(CURRENT);

@@ -55,10 +55,9 @@ enum Mutant {
       case CURRENT_MAJORITY_IS_ENOUGH ->
           carriedBy((voters, yes) -> RoundRule.majority(voters.current(), yes));
       case SELF_COUNTS_EVERYWHERE ->
-          carriedBy(
-              (voters, yes) ->
-                  withSelf(voters.current(), yes, self)
-                      && (voters.previous().isEmpty() || withSelf(voters.previous(), yes, self)));
+          carriedBy((voters, yes) ->
+              withSelf(voters.current(), yes, self)
+                  && (voters.previous().isEmpty() || withSelf(voters.previous(), yes, self)));
       case NOBODY_IS_ASKED -> carriedBy((voters, yes) -> true);
       default -> RoundRule.STANDARD;
     };

@@ -44,12 +44,11 @@ final class RequestCoalescerTest {
   void sweepStillSeesLoneWaiterAfterRacingWithFlights() throws Exception {
     AtomicBoolean ended = new AtomicBoolean();
     CompletableFuture<Void> sweeper =
-        CompletableFuture.runAsync(
-            () -> {
-              while (!ended.get()) {
-                one.sweep(ticker.nanos());
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (!ended.get()) {
+            one.sweep(ticker.nanos());
+          }
+        });
     for (int round = 0; round < ROUNDS; round++) {
       answers = false;
       one.add(ticker.in(1_000));

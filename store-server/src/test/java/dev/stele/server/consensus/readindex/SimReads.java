@@ -204,11 +204,8 @@ final class SimReads implements SimRaft.Observer {
     private CompletableFuture<IndexAnswer> seen(CompletableFuture<IndexAnswer> answer) {
       return mutant != Mutant.APPLY_IS_NOT_AWAITED
           ? answer
-          : answer.thenApply(
-              given ->
-                  given instanceof ConfirmedIndex sure
-                      ? new ConfirmedIndex(sure.term(), -1)
-                      : given);
+          : answer.thenApply(given ->
+              given instanceof ConfirmedIndex sure ? new ConfirmedIndex(sure.term(), -1) : given);
     }
 
     private CompletableFuture<TermQueries.TermAnswer> ask(String to, long term, long deadline) {
@@ -243,13 +240,9 @@ final class SimReads implements SimRaft.Observer {
             CompletableFuture<Void> unused =
                 other
                     .confirm(vote, deadlineNanos)
-                    .thenAccept(
-                        said ->
-                            raft.send(
-                                other.node.number,
-                                node.number,
-                                false,
-                                () -> answer.complete(said)));
+                    .thenAccept(said ->
+                        raft.send(
+                            other.node.number, node.number, false, () -> answer.complete(said)));
           });
       return answer;
     }

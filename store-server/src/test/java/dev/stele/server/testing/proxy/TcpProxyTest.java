@@ -28,12 +28,11 @@ final class TcpProxyTest {
 
     try (ServerSocket server = new ServerSocket(0, 2, InetAddress.getLoopbackAddress());
         TcpProxy proxy =
-            new TcpProxy(
-                () ->
-                    new Route(
-                        (InetSocketAddress) server.getLocalSocketAddress(),
-                        direction,
-                        new LinkDirection()));
+            new TcpProxy(() ->
+                new Route(
+                    (InetSocketAddress) server.getLocalSocketAddress(),
+                    direction,
+                    new LinkDirection()));
         Socket sender =
             new Socket(server.getInetAddress(), Route.to(proxy.address()).server().getPort());
         Socket receiver = server.accept()) {

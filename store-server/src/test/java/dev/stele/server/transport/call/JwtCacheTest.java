@@ -80,12 +80,11 @@ final class JwtCacheTest {
             "iss x\naud y\nkey 2",
             "issuer/corp",
             ISSUER)
-        .forEach(
-            (name, body) -> {
-              Permissions changed = with(FIRST, name, body);
-              put(1, changed, 0);
-              assertThat(cache.get(hash(0), changed, 0)).as(name).isPresent();
-            });
+        .forEach((name, body) -> {
+          Permissions changed = with(FIRST, name, body);
+          put(1, changed, 0);
+          assertThat(cache.get(hash(0), changed, 0)).as(name).isPresent();
+        });
   }
 
   @Test

@@ -178,14 +178,12 @@ final class EverydayCommandsTest {
             put,
             "txn --file -",
             "{\"then\":[{\"put\":" + put + "}]}")
-        .forEach(
-            (line, input) -> {
-              assertThat(cli.piped(input, CliUser.words(line)).err())
-                  .containsOnlyOnce("taken as JSON");
-              assertThat(value(key)).isEqualTo(json);
-              assertThat(cli.ok("get", key)).startsWith(json);
-              cli.ok("delete", key);
-            });
+        .forEach((line, input) -> {
+          assertThat(cli.piped(input, CliUser.words(line)).err()).containsOnlyOnce("taken as JSON");
+          assertThat(value(key)).isEqualTo(json);
+          assertThat(cli.ok("get", key)).startsWith(json);
+          cli.ok("delete", key);
+        });
   }
 
   @Test

@@ -130,9 +130,8 @@ final class RevertProcessIT {
       try {
         await()
             .atMost(Duration.ofMinutes(15))
-            .until(
-                () ->
-                    !revert.isAlive() || store.facts().get(key(30_000)).join().fact().isPresent());
+            .until(() ->
+                !revert.isAlive() || store.facts().get(key(30_000)).join().fact().isPresent());
         assertThat(store.facts().get(key(99_999)).join().fact()).isEmpty();
         cluster.kill(cluster.awaitLeader(MAX_WAIT));
         assertThat(revert.waitFor(15, TimeUnit.MINUTES)).isTrue();

@@ -138,11 +138,10 @@ final class RevertPropertyTest {
     for (ListOptions options = ListOptions.defaults(); options != null; ) {
       Page<byte[]> page = admin.facts().raw().list(Selector.all(), options).join();
       page.facts()
-          .forEach(
-              fact ->
-                  state.put(
-                      fact.key().text(),
-                      new String(fact.body(), UTF_8) + (fact.lease().isPresent() ? " bound" : "")));
+          .forEach(fact ->
+              state.put(
+                  fact.key().text(),
+                  new String(fact.body(), UTF_8) + (fact.lease().isPresent() ? " bound" : "")));
       options = page.next().map(ListOptions.defaults()::from).orElse(null);
     }
     return state;

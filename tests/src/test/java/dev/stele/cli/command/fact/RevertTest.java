@@ -476,25 +476,23 @@ final class RevertTest {
         cluster,
         channel -> {
           KVGrpc.KVBlockingStub etcd = KVGrpc.newBlockingStub(channel).withDeadlineAfter(MAX_WAIT);
-          values.forEach(
-              (key, value) -> {
-                PutRequest put =
-                    PutRequest.newBuilder()
-                        .setKey(ByteString.copyFromUtf8(key))
-                        .setValue(value)
-                        .build();
-                assertThat(etcd.put(put).hasHeader()).isTrue();
-              });
+          values.forEach((key, value) -> {
+            PutRequest put =
+                PutRequest.newBuilder()
+                    .setKey(ByteString.copyFromUtf8(key))
+                    .setValue(value)
+                    .build();
+            assertThat(etcd.put(put).hasHeader()).isTrue();
+          });
           long then = put("app/mark", "").modRevision();
           ok("delete stele-etcd/=/=registry/ --prefix");
           assertThat(ok("revert /registry/ --yes --to " + then))
               .contains("create /registry/a b\n", "reverted 3 of 3");
-          values.forEach(
-              (key, value) -> {
-                RangeRequest get =
-                    RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
-                assertThat(etcd.range(get).getKvs(0).getValue()).isEqualTo(value);
-              });
+          values.forEach((key, value) -> {
+            RangeRequest get =
+                RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
+            assertThat(etcd.range(get).getKvs(0).getValue()).isEqualTo(value);
+          });
         });
   }
 
@@ -561,15 +559,14 @@ final class RevertTest {
             "'nobody' changed none",
             "app/web --exact --from foreign",
             "of cluster other")
-        .forEach(
-            (arguments, warning) -> {
-              Result warned = run("revert --dry-run " + arguments);
-              assertThat(warned.code()).as(warned.err()).isZero();
-              assertThat(warned.err()).contains("warning: ", warning);
-              Result refused = run("revert --yes --strict " + arguments);
-              assertThat(refused.code()).isEqualTo(2);
-              assertThat(refused.err()).contains(warning);
-            });
+        .forEach((arguments, warning) -> {
+          Result warned = run("revert --dry-run " + arguments);
+          assertThat(warned.code()).as(warned.err()).isZero();
+          assertThat(warned.err()).contains("warning: ", warning);
+          Result refused = run("revert --yes --strict " + arguments);
+          assertThat(refused.code()).isEqualTo(2);
+          assertThat(refused.err()).contains(warning);
+        });
     assertThat(run("revert '' --yes" + back).code()).isEqualTo(2);
     assertThat(run("revert '' --etcd --yes" + back).code()).isEqualTo(2);
     assertThat(get("app/web")).isEqualTo("new");
@@ -777,13 +774,11 @@ final class RevertTest {
             .controller(name)
             .of(Kinds.DESIRED, name + "/")
             .ttl(MAX_WAIT)
-            .start(
-                pass -> {
-                  actual.put(
-                      pass.key().name(),
-                      pass.fact().map(fact -> fact.body().replicas()).orElse(0L));
-                  return Next.done();
-                })) {
+            .start(pass -> {
+              actual.put(
+                  pass.key().name(), pass.fact().map(fact -> fact.body().replicas()).orElse(0L));
+              return Next.done();
+            })) {
       awaitReplicas(actual, 3L * count);
       String lease = ok("get lease/controllers/" + name);
       String before = ok("export " + prefix);

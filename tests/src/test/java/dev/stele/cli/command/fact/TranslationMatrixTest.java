@@ -95,16 +95,12 @@ final class TranslationMatrixTest {
             new Form("/acme/", "stele-etcd/=/=acme/=", ANY),
             new Form("etcd:acme/\\xff//", "stele-etcd/=acme/=~ff/=/=", ANY),
             new Form("stele-etcd/=/=acme/=", "stele-etcd/=/=acme/=", ANY))
-        .flatMap(
-            form ->
-                form.values().stream()
-                    .flatMap(
-                        value ->
-                            Stream.of("admin", "tenant")
-                                .map(
-                                    caller ->
-                                        Arguments.of(
-                                            caller, form.prefix(), form.stored() + "k", value))));
+        .flatMap(form ->
+            form.values().stream()
+                .flatMap(value ->
+                    Stream.of("admin", "tenant")
+                        .map(caller ->
+                            Arguments.of(caller, form.prefix(), form.stored() + "k", value))));
   }
 
   @ParameterizedTest(name = "{index}: {0} {1}")

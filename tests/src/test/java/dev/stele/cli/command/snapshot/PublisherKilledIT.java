@@ -111,11 +111,10 @@ final class PublisherKilledIT {
         .txn()
         .then(
             IntStream.range(from * A_TRANSACTION, (from + 1) * A_TRANSACTION)
-                .mapToObj(
-                    i ->
-                        Operation.put(
-                            Keys.desired(String.format(Locale.ROOT, "k%06d", i)),
-                            DesiredState.replicas(i)))
+                .mapToObj(i ->
+                    Operation.put(
+                        Keys.desired(String.format(Locale.ROOT, "k%06d", i)),
+                        DesiredState.replicas(i)))
                 .toArray(Operation[]::new))
         .commit()
         .join();

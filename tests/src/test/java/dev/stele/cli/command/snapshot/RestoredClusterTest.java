@@ -196,9 +196,8 @@ final class RestoredClusterTest {
     assertThat(states.nodes()).extracting(StateComparison.NodeHash::hash).doesNotContainNull();
     assertThat(states.nodes().stream().map(StateComparison.NodeHash::hash).distinct()).hasSize(1);
     await()
-        .untilAsserted(
-            () ->
-                assertThat(fresh.cluster().status().join().nodes()).allMatch(NodeStatus::healthy));
+        .untilAsserted(() ->
+            assertThat(fresh.cluster().status().join().nodes()).allMatch(NodeStatus::healthy));
   }
 
   @Test

@@ -46,12 +46,11 @@ final class SaveUnderWritesTest {
       IntStream.range(0, FACTS / A_TRANSACTION).forEach(from -> write(store, from, 0));
       // The first and the last fact of the whole store always change together.
       CompletableFuture<Void> writes =
-          CompletableFuture.runAsync(
-              () -> {
-                for (int round = 1; !enough.get(); round++) {
-                  writeEnds(store, round);
-                }
-              });
+          CompletableFuture.runAsync(() -> {
+            for (int round = 1; !enough.get(); round++) {
+              writeEnds(store, round);
+            }
+          });
       for (int i = 0; i < 5; i++) {
         Path file = directory.resolve("a.snapshot");
         Saved saved = SnapshotSaver.of(store).saveTo(file);
@@ -73,15 +72,14 @@ final class SaveUnderWritesTest {
       long revision = store.facts().get(key(0)).join().info().revision();
       Saved saved =
           SnapshotSaver.of(store)
-              .progress(
-                  facts -> {
-                    if (isFirstPage.getAndSet(false)) {
-                      IntStream.range(0, 30).forEach(round -> writeEnds(store, round));
-                      // Compaction continues once the last page is read.
-                      assertThat(await().until(() -> floor(store), floor -> floor >= revision))
-                          .isEqualTo(revision);
-                    }
-                  })
+              .progress(facts -> {
+                if (isFirstPage.getAndSet(false)) {
+                  IntStream.range(0, 30).forEach(round -> writeEnds(store, round));
+                  // Compaction continues once the last page is read.
+                  assertThat(await().until(() -> floor(store), floor -> floor >= revision))
+                      .isEqualTo(revision);
+                }
+              })
               .save(OutputStream.nullOutputStream());
       assertThat(saved.header().revision()).isEqualTo(revision);
       assertThat(saved.summary().facts()).isEqualTo(21 * A_TRANSACTION);

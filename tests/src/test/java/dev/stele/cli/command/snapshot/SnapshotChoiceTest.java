@@ -121,12 +121,11 @@ final class SnapshotChoiceTest {
             1,
             false,
             Optional.ofNullable(given.get("term"))
-                .map(
-                    term ->
-                        new Recovery(
-                            Long.parseLong(term),
-                            Long.parseLong(given.getOrDefault("committed", "0")),
-                            given.getOrDefault("alarm", "none"))));
+                .map(term ->
+                    new Recovery(
+                        Long.parseLong(term),
+                        Long.parseLong(given.getOrDefault("committed", "0")),
+                        given.getOrDefault("alarm", "none"))));
     try (OutputStream out = Files.newOutputStream(folder.resolve(name));
         SnapshotWriter writer = new SnapshotWriter(out, header)) {
       for (SnapshotFact fact : facts(words[0]).values()) {

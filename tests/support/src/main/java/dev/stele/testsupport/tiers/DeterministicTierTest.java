@@ -51,12 +51,11 @@ final class DeterministicTierTest {
             .filter(TEST_CODE.asPredicate())
             .map(entry -> Location.of(Path.of(entry).toUri()))
             .toList();
-    return ArchConfiguration.withThreadLocalScope(
-        configuration -> {
-          // The rule needs only the names of other classes, and importing them is slow.
-          configuration.setResolveMissingDependenciesFromClassPath(false);
-          return new ClassFileImporter().importLocations(locations);
-        });
+    return ArchConfiguration.withThreadLocalScope(configuration -> {
+      // The rule needs only the names of other classes, and importing them is slow.
+      configuration.setResolveMissingDependenciesFromClassPath(false);
+      return new ClassFileImporter().importLocations(locations);
+    });
   }
 
   private static boolean isOfThisModule(JavaClass type) {

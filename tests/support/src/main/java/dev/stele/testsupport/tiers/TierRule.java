@@ -166,12 +166,10 @@ final class TierRule {
     return Stream.concat(
             owner.getAllRawSuperclasses().stream(), owner.getAllRawInterfaces().stream())
         .filter(type -> !type.isEquivalentTo(Object.class))
-        .anyMatch(
-            type ->
-                type.isFullyImported()
-                    ? type.getMethods().stream()
-                        .anyMatch(it -> it.getName().equals(method.getName()))
-                    : method.getModifiers().contains(JavaModifier.PUBLIC));
+        .anyMatch(type ->
+            type.isFullyImported()
+                ? type.getMethods().stream().anyMatch(it -> it.getName().equals(method.getName()))
+                : method.getModifiers().contains(JavaModifier.PUBLIC));
   }
 
   private static boolean isAnnotated(JavaCodeUnit unit, Pattern name) {
@@ -183,10 +181,9 @@ final class TierRule {
     return annotations
         .filter(it -> it.getRawType().getSimpleName().startsWith("Tag"))
         .flatMap(it -> it.get("value").stream())
-        .anyMatch(
-            value ->
-                value instanceof JavaAnnotation<?>[] repeated
-                    ? hasTier(Arrays.stream(repeated))
-                    : value.equals("integration") || value.equals("long"));
+        .anyMatch(value ->
+            value instanceof JavaAnnotation<?>[] repeated
+                ? hasTier(Arrays.stream(repeated))
+                : value.equals("integration") || value.equals("long"));
   }
 }

@@ -309,9 +309,8 @@ public final class Permissions {
       Grant grant = grants.get(name).orElseThrow();
       grant
           .limits()
-          .forEach(
-              (of, most) ->
-                  limits.merge(of, new CallerLimit(of, most, name), CallerLimit::orGreater));
+          .forEach((of, most) ->
+              limits.merge(of, new CallerLimit(of, most, name), CallerLimit::orGreater));
       for (String role : grant.roles()) {
         admin |= role.equals(ADMIN);
         backup |= role.equals(BACKUP) && roles.get(role).isEmpty();
@@ -333,15 +332,14 @@ public final class Permissions {
     Stream.concat(earlier.grants.all().stream(), grants.all().stream())
         .flatMap(grant -> grant.names().stream())
         .distinct()
-        .forEach(
-            name -> {
-              // A wildcard matches itself, except for the bare one.
-              String caller = name.equals(Grant.ANY_END) ? "?" : name;
-              List<String> rights = ofName(caller).lostSince(earlier.ofName(caller));
-              if (!rights.isEmpty()) {
-                lost.put(name, rights);
-              }
-            });
+        .forEach(name -> {
+          // A wildcard matches itself, except for the bare one.
+          String caller = name.equals(Grant.ANY_END) ? "?" : name;
+          List<String> rights = ofName(caller).lostSince(earlier.ofName(caller));
+          if (!rights.isEmpty()) {
+            lost.put(name, rights);
+          }
+        });
     return lost;
   }
 
@@ -443,11 +441,10 @@ public final class Permissions {
   public Optional<JwtIssuer> issuer(String iss) {
     return issuers.containing(iss).stream()
         .findFirst()
-        .map(
-            name -> {
-              Issuer issuer = issuers.get(name).orElseThrow();
-              return new JwtIssuer(name, issuer.audience(), issuer.groupsClaim(), issuer.keys());
-            });
+        .map(name -> {
+          Issuer issuer = issuers.get(name).orElseThrow();
+          return new JwtIssuer(name, issuer.audience(), issuer.groupsClaim(), issuer.keys());
+        });
   }
 
   private long expiry(String name, String sha256) {

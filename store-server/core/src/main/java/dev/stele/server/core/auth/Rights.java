@@ -157,12 +157,11 @@ public final class Rights {
     boolean hasOwners = Tenants.ownNamesIn(kind) || kind.equals(KindNames.ETCD);
     return roles.stream()
         .flatMap(role -> Stream.of(role.read(), role.write()))
-        .anyMatch(
-            reach ->
-                reach.keys().overlaps(keys)
-                    || (hasOwners
-                        && reach.tenants().stream()
-                            .anyMatch(name -> tenants.byName().get(name).isPresent())));
+        .anyMatch(reach ->
+            reach.keys().overlaps(keys)
+                || (hasOwners
+                    && reach.tenants().stream()
+                        .anyMatch(name -> tenants.byName().get(name).isPresent())));
   }
 
   /** The rules of the caller's roles, as they are stored. */
@@ -216,10 +215,9 @@ public final class Rights {
     return defined
         .byName()
         .get(rule.tenant())
-        .map(
-            was ->
-                tenant(access, rule.tenant()) == Verdict.ALLOWED
-                    && allowsAll(access, was.etcdPrefixes().stream().map(Tenants::keysOf)))
+        .map(was ->
+            tenant(access, rule.tenant()) == Verdict.ALLOWED
+                && allowsAll(access, was.etcdPrefixes().stream().map(Tenants::keysOf)))
         .orElse(true);
   }
 

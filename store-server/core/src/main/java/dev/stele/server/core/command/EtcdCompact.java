@@ -22,9 +22,8 @@ public record EtcdCompact(long revision) implements Command {
     return EtcdRefusal.ofLevel(meta)
         .or(() -> revisionRefusal(meta))
         .map(refusal -> Decision.refused(refusal, meta))
-        .orElseGet(
-            () ->
-                Decision.unchanged(new Marked(meta.revision()), meta.withEtcdCompacted(revision)));
+        .orElseGet(() ->
+            Decision.unchanged(new Marked(meta.revision()), meta.withEtcdCompacted(revision)));
   }
 
   private Optional<Refusal> revisionRefusal(StoreMeta meta) {

@@ -45,13 +45,12 @@ public sealed interface Expect {
     @Override
     public Optional<Refusal> refusal(View view, Key key) {
       return view.fact(key)
-          .map(
-              standing ->
-                  Refusal.at(
-                      Reason.ALREADY_EXISTS,
-                      "if_absent",
-                      key + " exists since revision " + standing.createRevision(),
-                      standing.modRevision()));
+          .map(standing ->
+              Refusal.at(
+                  Reason.ALREADY_EXISTS,
+                  "if_absent",
+                  key + " exists since revision " + standing.createRevision(),
+                  standing.modRevision()));
     }
   }
 }

@@ -61,15 +61,14 @@ public final class LeaseCommands {
       return fieldRefusal(view)
           .or(() -> standingRefusal(view))
           .map(no -> Decision.refused(no, view.meta()))
-          .orElseGet(
-              () -> {
-                ChangeSet changeSet = new ChangeSet(view);
-                changeSet.set(
-                    Leases.key(name),
-                    LeaseRecordCodec.encode(lease().heldBy(holderIn(view))),
-                    Optional.empty());
-                return changeSet.done(new Acquired(changeSet.revisionAfter()));
-              });
+          .orElseGet(() -> {
+            ChangeSet changeSet = new ChangeSet(view);
+            changeSet.set(
+                Leases.key(name),
+                LeaseRecordCodec.encode(lease().heldBy(holderIn(view))),
+                Optional.empty());
+            return changeSet.done(new Acquired(changeSet.revisionAfter()));
+          });
     }
 
     /** An etcd lease belongs to the tenant of the caller that grants it. */
@@ -92,11 +91,10 @@ public final class LeaseCommands {
       long maxTtlMillis = isEtcd ? Limits.ETCD_LEASE_MAX_TTL_MILLIS : Limits.LEASE_MAX_TTL_MILLIS;
       return LeaseRecord.nameViolation(name)
           .map(wrong -> invalid("name", wrong))
-          .or(
-              () ->
-                  lease()
-                      .violation(maxTtlMillis)
-                      .map(wrong -> invalid(wrong.field(), wrong.message())));
+          .or(() ->
+              lease()
+                  .violation(maxTtlMillis)
+                  .map(wrong -> invalid(wrong.field(), wrong.message())));
     }
 
     private static Refusal invalid(String field, String message) {

@@ -150,11 +150,10 @@ final class WriteRules {
       }
       return view.permissions()
           .violation(after.key(), after.body(), view.meta().featureLevel())
-          .map(
-              wrong -> {
-                String named = field + wrong.field();
-                return Refusal.of(Reason.INVALID_FIELD, named, named + " " + wrong.message());
-              })
+          .map(wrong -> {
+            String named = field + wrong.field();
+            return Refusal.of(Reason.INVALID_FIELD, named, named + " " + wrong.message());
+          })
           .or(() -> lockoutRefusal(view, after, field + "body"));
     }
 
@@ -318,11 +317,10 @@ final class WriteRules {
       details.put(Refusal.HOLDER, record.owner());
       details.put(Refusal.EPOCH, Long.toString(record.epoch()));
       Optional<Fact> lease = claim.lease().flatMap(ref -> view.fact(ref.key()));
-      lease.ifPresent(
-          held -> {
-            details.put(Refusal.HOLDER, Leases.record(held).holder());
-            details.put(Refusal.TOKEN, Long.toString(held.modRevision()));
-          });
+      lease.ifPresent(held -> {
+        details.put(Refusal.HOLDER, Leases.record(held).holder());
+        details.put(Refusal.TOKEN, Long.toString(held.modRevision()));
+      });
       String by = " by " + record.owner();
       if (!CommandRights.mayRead(view, claim.key())) {
         details.remove(Refusal.HOLDER);

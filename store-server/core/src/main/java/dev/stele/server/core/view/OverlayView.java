@@ -147,10 +147,8 @@ public final class OverlayView implements View {
     leaseStates.forEach(
         (name, after) -> newLeaseStates.add(new LeaseChanges.StateChange(name, after)));
     List<LeaseChanges.Binding> newBindings = new ArrayList<>();
-    bindings.forEach(
-        (name, keys) ->
-            keys.forEach(
-                (key, bound) -> newBindings.add(new LeaseChanges.Binding(name, key, bound))));
+    bindings.forEach((name, keys) ->
+        keys.forEach((key, bound) -> newBindings.add(new LeaseChanges.Binding(name, key, bound))));
     return new LeaseChanges(newLeaseStates, newBindings);
   }
 
@@ -248,15 +246,14 @@ public final class OverlayView implements View {
     }
     NavigableSet<Key> keys = new TreeSet<>();
     base.scanBound(name, keys::add);
-    overlaid.forEach(
-        (key, bound) -> {
-          meter.visited(key.bytes().length());
-          if (bound) {
-            keys.add(key);
-          } else {
-            keys.remove(key);
-          }
-        });
+    overlaid.forEach((key, bound) -> {
+      meter.visited(key.bytes().length());
+      if (bound) {
+        keys.add(key);
+      } else {
+        keys.remove(key);
+      }
+    });
     keys.forEach(visitor);
   }
 

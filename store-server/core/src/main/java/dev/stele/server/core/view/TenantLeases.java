@@ -31,15 +31,14 @@ public final class TenantLeases {
     return view.fact(Leases.key(lease))
         .map(tenants::ownerOf)
         .filter(owner -> !owner.equals(tenants.ownerOf(key)))
-        .map(
-            owner ->
-                "lease "
-                    + lease
-                    + " belongs to tenant "
-                    + owner
-                    + ", but "
-                    + key
-                    + " does not: use another lease");
+        .map(owner ->
+            "lease "
+                + lease
+                + " belongs to tenant "
+                + owner
+                + ", but "
+                + key
+                + " does not: use another lease");
   }
 
   /**
@@ -77,15 +76,14 @@ public final class TenantLeases {
     return Optional.ofNullable(Tenants.namedBy(lease.key(), Leases.record(lease).holder()))
         .or(() -> Optional.ofNullable(tenants.ownerOf(lease.key())))
         .filter(owner -> !owner.equals(tenant))
-        .map(
-            owner ->
-                "a key under "
-                    + prefix
-                    + " is attached to lease "
-                    + lease.key().name()
-                    + " of tenant "
-                    + owner
-                    + ", whose end would delete it: revoke the lease, or put its keys again without it");
+        .map(owner ->
+            "a key under "
+                + prefix
+                + " is attached to lease "
+                + lease.key().name()
+                + " of tenant "
+                + owner
+                + ", whose end would delete it: revoke the lease, or put its keys again without it");
   }
 
   private static List<String> prefixes(Permissions permissions, String tenant) {

@@ -83,10 +83,9 @@ final class PoolRangeTest {
                 Arbitraries.longs().between(0, Ipv4.LAST),
                 Arbitraries.integers().between(0, 32),
                 Arbitraries.integers().between(0, 16))
-            .as(
-                (address, length, more) ->
-                    new SubnetRange(
-                        address & ~(Ipv4.LAST >> length), length, Math.min(32, length + more)));
+            .as((address, length, more) ->
+                new SubnetRange(
+                    address & ~(Ipv4.LAST >> length), length, Math.min(32, length + more)));
     return Arbitraries.oneOf(numbers, addresses, subnets);
   }
 

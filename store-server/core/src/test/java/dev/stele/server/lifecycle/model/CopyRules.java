@@ -186,10 +186,9 @@ final class CopyRules {
     boolean hasSeenAllLogs =
         IntStream.range(0, world.size)
             .filter(member -> member != voter.member && voter.countsVoteOf(member))
-            .allMatch(
-                member ->
-                    voter.answers.hasAnswered[member]
-                        && CopyWorld.isUpToDate(candidate.log, voter.answers.logs[member]));
+            .allMatch(member ->
+                voter.answers.hasAnswered[member]
+                    && CopyWorld.isUpToDate(candidate.log, voter.answers.logs[member]));
     return !voter.answers.areComplete
         || wasToldOfWriteMissingAt(voter, candidate)
         || ((knowsItForgot || hasLostTerm(voter)) && !hasSeenAllLogs);
@@ -337,10 +336,9 @@ final class CopyRules {
   private @Nullable Machine present(int member) {
     return running()
         .filter(it -> it.member == member && it.isAddressed)
-        .filter(
-            it ->
-                running()
-                    .allMatch(peer -> peer.member == member || world.addressed(peer, member) == it))
+        .filter(it ->
+            running()
+                .allMatch(peer -> peer.member == member || world.addressed(peer, member) == it))
         .findAny()
         .orElse(null);
   }

@@ -196,11 +196,10 @@ final class Model {
         key ->
             new Config(
                 IntStream.rangeClosed(0, scenario.size())
-                    .mapToObj(
-                        node ->
-                            (founders == 1 ? node == self : node < founders)
-                                ? Config.Place.voter(node == self ? incarnation : 0)
-                                : Config.Place.ABSENT)
+                    .mapToObj(node ->
+                        (founders == 1 ? node == self : node < founders)
+                            ? Config.Place.voter(node == self ? incarnation : 0)
+                            : Config.Place.ABSENT)
                     .toList()));
   }
 

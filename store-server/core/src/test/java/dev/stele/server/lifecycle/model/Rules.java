@@ -93,11 +93,10 @@ record Rules(World world) {
   private boolean isAwaited(int self) {
     return Stream.of(world.nodes)
         .flatMap(node -> Stream.of(node.disk(), node.around().shelf()))
-        .anyMatch(
-            disk ->
-                disk != null
-                    && disk.raft().cluster() != 0
-                    && disk.markers().founder(self) == Disk.AWAITED);
+        .anyMatch(disk ->
+            disk != null
+                && disk.raft().cluster() != 0
+                && disk.markers().founder(self) == Disk.AWAITED);
   }
 
   /** A node whose first entry never committed belongs to the cluster that its peers formed. */

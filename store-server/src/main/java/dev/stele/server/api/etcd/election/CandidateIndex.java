@@ -124,11 +124,10 @@ final class CandidateIndex {
   /** The last candidate that came before {@code createRevision}. */
   Optional<Key> lastBefore(StateStore.Snapshot snapshot, long createRevision) {
     Entry own = new Entry(createRevision, Bytes.EMPTY);
-    return locked(
-        () ->
-            update(snapshot, createRevision - 1)
-                ? firstAlive(snapshot, entries.headSet(own, false).descendingIterator())
-                : candidates.lastBefore(Candidates.latest(snapshot), createRevision));
+    return locked(() ->
+        update(snapshot, createRevision - 1)
+            ? firstAlive(snapshot, entries.headSet(own, false).descendingIterator())
+            : candidates.lastBefore(Candidates.latest(snapshot), createRevision));
   }
 
   /** The candidate that had won at {@code at}, whose history the snapshot must have. */

@@ -206,12 +206,11 @@ public final class EtcdMembers {
                         .newCall(EtcdPeerGrpc.getMemberMethod(), stub.getCallOptions()),
                     request,
                     observer))
-        .thenApply(
-            answer -> {
-              answer.response().ifPresent(it -> peerUrls.put(node.id(), it.getClientUrlsList()));
-              peerUrls.putIfAbsent(node.id(), List.of());
-              return answer.response();
-            });
+        .thenApply(answer -> {
+          answer.response().ifPresent(it -> peerUrls.put(node.id(), it.getClientUrlsList()));
+          peerUrls.putIfAbsent(node.id(), List.of());
+          return answer.response();
+        });
   }
 
   private MemberListResponse response() {

@@ -112,9 +112,8 @@ public final class MemberChanges {
             context
                 .readIndex()
                 .atLeast(added.getHeader().getRevision(), call.deadlineNanos())
-                .thenCompose(
-                    listedHere ->
-                        CallResult.now(added.toBuilder().setHeader(headers.at(0)).build())));
+                .thenCompose(listedHere ->
+                    CallResult.now(added.toBuilder().setHeader(headers.at(0)).build())));
   }
 
   public CompletableFuture<CallResult<MemberPromoteResponse>> promote(
@@ -345,9 +344,8 @@ public final class MemberChanges {
               facts.delete(id, call.deadlineNanos()),
               deleted ->
                   change(call, removal, EtcdError.TIMEOUT)
-                      .thenApply(
-                          result ->
-                              context.node(id).isEmpty() ? new CallResult.Given<>(true) : result));
+                      .thenApply(result ->
+                          context.node(id).isEmpty() ? new CallResult.Given<>(true) : result));
     }
     return EtcdLeader.then(
         removed,
@@ -366,16 +364,15 @@ public final class MemberChanges {
     return context
         .membership()
         .change(change, deadlineNanos)
-        .thenCompose(
-            outcome -> {
-              if (outcome instanceof Membership.Refused refused) {
-                return CallResult.now(Failure.of(refused.reason(), refused.message()));
-              }
-              if (outcome instanceof Membership.Waiting) {
-                return CallResult.now(unfinished.failure());
-              }
-              AdminLog.changed(call.caller().principal(), change);
-              return CallResult.now(true);
-            });
+        .thenCompose(outcome -> {
+          if (outcome instanceof Membership.Refused refused) {
+            return CallResult.now(Failure.of(refused.reason(), refused.message()));
+          }
+          if (outcome instanceof Membership.Waiting) {
+            return CallResult.now(unfinished.failure());
+          }
+          AdminLog.changed(call.caller().principal(), change);
+          return CallResult.now(true);
+        });
   }
 }

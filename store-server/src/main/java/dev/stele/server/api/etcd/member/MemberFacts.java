@@ -126,14 +126,13 @@ final class MemberFacts {
   /** The members that were added, and are not in the Raft configuration yet. */
   List<NodeAddress> pending(Map<String, Member> facts) {
     List<NodeAddress> pending = new ArrayList<>();
-    facts.forEach(
-        (id, member) -> {
-          if (member.getName().isEmpty()
-              && member.getPeerURLsCount() == 1
-              && context.node(id).isEmpty()) {
-            peerUrl(member.getPeerURLs(0)).ifPresent(url -> pending.add(url.node(id)));
-          }
-        });
+    facts.forEach((id, member) -> {
+      if (member.getName().isEmpty()
+          && member.getPeerURLsCount() == 1
+          && context.node(id).isEmpty()) {
+        peerUrl(member.getPeerURLs(0)).ifPresent(url -> pending.add(url.node(id)));
+      }
+    });
     return pending;
   }
 
@@ -157,17 +156,16 @@ final class MemberFacts {
     return context
         .log()
         .propose(CallerCommand.of(Principal.STORE, txn, context.store().meta()), deadlineNanos)
-        .thenCompose(
-            proposal -> {
-              if (proposal instanceof Proposal.NotProposed no) {
-                return CallResult.now(Failure.of(no.reason(), no.message()));
-              }
-              if (!(proposal instanceof Proposal.Decided decided)) {
-                return CallResult.now(EtcdError.TIMEOUT.failure());
-              }
-              return decided.result() instanceof Refusal refusal
-                  ? CallResult.now(Failure.of(refusal))
-                  : CallResult.now(true);
-            });
+        .thenCompose(proposal -> {
+          if (proposal instanceof Proposal.NotProposed no) {
+            return CallResult.now(Failure.of(no.reason(), no.message()));
+          }
+          if (!(proposal instanceof Proposal.Decided decided)) {
+            return CallResult.now(EtcdError.TIMEOUT.failure());
+          }
+          return decided.result() instanceof Refusal refusal
+              ? CallResult.now(Failure.of(refusal))
+              : CallResult.now(true);
+        });
   }
 }

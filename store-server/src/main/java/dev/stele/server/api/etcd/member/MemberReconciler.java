@@ -110,12 +110,11 @@ public final class MemberReconciler {
     round =
         CompletableFuture.completedFuture(null)
             .thenCompose(begun -> reconcile())
-            .whenComplete(
-                (done, thrown) -> {
-                  if (thrown != null) {
-                    LOG.atWarn().setCause(thrown).log("cannot update etcd's member list; retrying");
-                  }
-                });
+            .whenComplete((done, thrown) -> {
+              if (thrown != null) {
+                LOG.atWarn().setCause(thrown).log("cannot update etcd's member list; retrying");
+              }
+            });
   }
 
   private CompletableFuture<Void> reconcile() {
@@ -141,12 +140,11 @@ public final class MemberReconciler {
                 .whenComplete((done, thrown) -> polled.remove(node.id()));
       }
     }
-    known.forEach(
-        (id, member) -> {
-          if (!member.getName().isEmpty() || member.getPeerURLsCount() == 0) {
-            steps.add(facts.delete(id, deadline()));
-          }
-        });
+    known.forEach((id, member) -> {
+      if (!member.getName().isEmpty() || member.getPeerURLsCount() == 0) {
+        steps.add(facts.delete(id, deadline()));
+      }
+    });
     return CompletableFuture.allOf(steps.toArray(CompletableFuture[]::new));
   }
 
@@ -162,59 +160,56 @@ public final class MemberReconciler {
                         .newCall(EtcdRosterGrpc.getListMethod(), stub.getCallOptions()),
                     EtcdRosterRequest.getDefaultInstance(),
                     observer))
-        .thenCompose(
-            answer ->
-                answer.response().isEmpty()
-                    ? CompletableFuture.completedFuture("it " + answer.whyNot())
-                    : context
-                        .membership()
-                        .change(new Membership.Add(node, isLearner), deadline())
-                        .thenApply(it -> it instanceof Membership.Refused no ? no.message() : ""))
-        .thenAccept(
-            problem -> {
-              if (!problem.equals(problems.put(node.id(), problem)) && !problem.isEmpty()) {
-                LOG.atWarn()
-                    .addKeyValue("member", node.id())
-                    .log("the new etcd member at {} has not joined yet: {}", node.api(), problem);
-              }
-            });
+        .thenCompose(answer ->
+            answer.response().isEmpty()
+                ? CompletableFuture.completedFuture("it " + answer.whyNot())
+                : context
+                    .membership()
+                    .change(new Membership.Add(node, isLearner), deadline())
+                    .thenApply(it -> it instanceof Membership.Refused no ? no.message() : ""))
+        .thenAccept(problem -> {
+          if (!problem.equals(problems.put(node.id(), problem)) && !problem.isEmpty()) {
+            LOG.atWarn()
+                .addKeyValue("member", node.id())
+                .log("the new etcd member at {} has not joined yet: {}", node.api(), problem);
+          }
+        });
   }
 
   /** Asks {@code node} for its name and URLs, and writes its fact if that changes it. */
   private CompletableFuture<?> record(NodeAddress node, boolean isLearner) {
     return members
         .ask(node, deadline())
-        .thenCompose(
-            response -> {
-              if (response.isEmpty()) {
-                return CallResult.now(false);
-              }
-              // Not read earlier, because a MemberUpdate may have changed it.
-              Member before = facts.read().getOrDefault(node.id(), Member.getDefaultInstance());
-              Member member = before;
-              if (before.getName().isEmpty()) {
-                String name = response.get().getName();
-                member =
-                    Member.newBuilder()
-                        .setName(name.isEmpty() ? node.id() : name)
-                        .setIsLearner(isLearner)
-                        .addAllPeerURLs(before.getPeerURLsList())
-                        .build();
-              }
-              member =
-                  member.toBuilder()
-                      .clearClientURLs()
-                      .addAllClientURLs(response.get().getClientUrlsList())
-                      .build();
-              EtcdPeerTls tls = response.get().getPeerTls();
-              if (tls != EtcdPeerTls.ETCD_PEER_TLS_UNSPECIFIED) {
-                boolean isHttps = tls == EtcdPeerTls.ETCD_PEER_TLS_REQUIRE;
-                member = MemberFacts.runningAt(member, PeerUrl.of(node, isHttps));
-              }
-              return member.equals(before)
-                  ? CallResult.now(true)
-                  : facts.put(node.id(), member, deadline());
-            });
+        .thenCompose(response -> {
+          if (response.isEmpty()) {
+            return CallResult.now(false);
+          }
+          // Not read earlier, because a MemberUpdate may have changed it.
+          Member before = facts.read().getOrDefault(node.id(), Member.getDefaultInstance());
+          Member member = before;
+          if (before.getName().isEmpty()) {
+            String name = response.get().getName();
+            member =
+                Member.newBuilder()
+                    .setName(name.isEmpty() ? node.id() : name)
+                    .setIsLearner(isLearner)
+                    .addAllPeerURLs(before.getPeerURLsList())
+                    .build();
+          }
+          member =
+              member.toBuilder()
+                  .clearClientURLs()
+                  .addAllClientURLs(response.get().getClientUrlsList())
+                  .build();
+          EtcdPeerTls tls = response.get().getPeerTls();
+          if (tls != EtcdPeerTls.ETCD_PEER_TLS_UNSPECIFIED) {
+            boolean isHttps = tls == EtcdPeerTls.ETCD_PEER_TLS_REQUIRE;
+            member = MemberFacts.runningAt(member, PeerUrl.of(node, isHttps));
+          }
+          return member.equals(before)
+              ? CallResult.now(true)
+              : facts.put(node.id(), member, deadline());
+        });
   }
 
   private long deadline() {

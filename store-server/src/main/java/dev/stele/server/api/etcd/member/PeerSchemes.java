@@ -66,15 +66,14 @@ public final class PeerSchemes {
         CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
             .thenCompose(all -> CallResult.now(true)),
         all -> {
-          asked.forEach(
-              (node, response) -> {
-                // The member itself may be down for its restart.
-                boolean mayLackTls =
-                    url.isEncrypted()
-                        && !node.id().equals(id)
-                        && !facts.hasHttps(recorded.get(node.id()));
-                check(node, response.join(), url, mayLackTls);
-              });
+          asked.forEach((node, response) -> {
+            // The member itself may be down for its restart.
+            boolean mayLackTls =
+                url.isEncrypted()
+                    && !node.id().equals(id)
+                    && !facts.hasHttps(recorded.get(node.id()));
+            check(node, response.join(), url, mayLackTls);
+          });
           return CallResult.now(true);
         });
   }

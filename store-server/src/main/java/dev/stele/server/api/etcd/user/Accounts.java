@@ -338,15 +338,14 @@ final class Accounts {
   Optional<Txn> transaction() {
     List<Txn.Compare> compares = new ArrayList<>(List.of(unchanged(MODE)));
     List<Txn.Operation> writes = new ArrayList<>();
-    changes.forEach(
-        (name, lines) -> {
-          compares.add(unchanged(name));
-          writes.add(
-              lines.isEmpty()
-                  ? new Txn.Operation.DeleteFacts(KeyRange.single(key(name)))
-                  : new Txn.Operation.PutFact(
-                      key(name), Bytes.utf8(String.join("\n", lines.get())), Optional.empty()));
-        });
+    changes.forEach((name, lines) -> {
+      compares.add(unchanged(name));
+      writes.add(
+          lines.isEmpty()
+              ? new Txn.Operation.DeleteFacts(KeyRange.single(key(name)))
+              : new Txn.Operation.PutFact(
+                  key(name), Bytes.utf8(String.join("\n", lines.get())), Optional.empty()));
+    });
     return writes.isEmpty()
         ? Optional.empty()
         : Optional.of(new Txn(compares, writes, List.of(), List.of()));

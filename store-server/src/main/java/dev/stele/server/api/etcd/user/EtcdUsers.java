@@ -256,11 +256,10 @@ public final class EtcdUsers {
     CompletableFuture<CallResult<R>> result =
         EtcdLeader.then(last.thenCompose(ended -> CallResult.now(true)), turn -> step.get());
     last =
-        result.handle(
-            (done, thrown) -> {
-              queued.giveBack(share);
-              return true;
-            });
+        result.handle((done, thrown) -> {
+          queued.giveBack(share);
+          return true;
+        });
     return result;
   }
 
@@ -277,13 +276,12 @@ public final class EtcdUsers {
           R response = body.apply(accounts);
           return accounts
               .transaction()
-              .map(
-                  txn ->
-                      write(
-                          call,
-                          accounts.needsNode() ? node(call, method) : call.caller(),
-                          txn,
-                          response))
+              .map(txn ->
+                  write(
+                      call,
+                      accounts.needsNode() ? node(call, method) : call.caller(),
+                      txn,
+                      response))
               .orElseGet(() -> CallResult.now(response));
         });
   }

@@ -67,10 +67,9 @@ public final class AppliedParser {
     for (int i = 0; i < count; i++) {
       String field = EXPECTED + "[" + i + "]";
       WatcherName.violation(request.getExpected(i))
-          .ifPresent(
-              violation -> {
-                throw invalid(field, violation);
-              });
+          .ifPresent(violation -> {
+            throw invalid(field, violation);
+          });
       if (!expected.add(request.getExpected(i))) {
         throw invalid(field, "is named twice");
       }

@@ -175,10 +175,9 @@ public final class BodyCodec {
               loss(message).flatMap(loss -> loss.unlessStandard(kind)));
       policy
           .violation(kind)
-          .ifPresent(
-              wrong -> {
-                throw invalid(field + "." + wrong.field(), wrong.message());
-              });
+          .ifPresent(wrong -> {
+            throw invalid(field + "." + wrong.field(), wrong.message());
+          });
       return KindPolicyCodec.encode(policy);
     }
 
@@ -228,9 +227,8 @@ public final class BodyCodec {
               .setOnLeaseLoss(loss(policy.onLeaseLoss(kind)));
       policy
           .budget()
-          .ifPresent(
-              budget ->
-                  message.setWritesPerSecond(budget.perSecond()).setWriteBurst(budget.burst()));
+          .ifPresent(budget ->
+              message.setWritesPerSecond(budget.perSecond()).setWriteBurst(budget.burst()));
       return message.build().toByteString();
     }
 
@@ -268,10 +266,9 @@ public final class BodyCodec {
           new PoolRecord(
               onLoss, message.getMaxOwned(), message.getMaxOwnedPerOwner(), range(message, field));
       pool.violation()
-          .ifPresent(
-              wrong -> {
-                throw invalid(field + "." + wrong.field(), wrong.message());
-              });
+          .ifPresent(wrong -> {
+            throw invalid(field + "." + wrong.field(), wrong.message());
+          });
       return PoolCodec.encode(pool);
     }
 

@@ -144,13 +144,11 @@ final class BodyValidator {
     } catch (IOException e) {
       throw Utf8Check.find(prototype.getDescriptorForType(), body)
           .map(path -> invalid(field + "." + path, "is not UTF-8"))
-          .orElseGet(
-              () ->
-                  invalid(
-                      field,
-                      "is not a %s: %s"
-                          .formatted(
-                              prototype.getDescriptorForType().getFullName(), e.getMessage())));
+          .orElseGet(() ->
+              invalid(
+                  field,
+                  "is not a %s: %s"
+                      .formatted(prototype.getDescriptorForType().getFullName(), e.getMessage())));
     }
   }
 
@@ -190,12 +188,11 @@ final class BodyValidator {
   /** The fields of {@code type} that have to be checked, in the order of their numbers. */
   private static List<FieldDescriptor> checked(Descriptor type) {
     return type.getFields().stream()
-        .filter(
-            field ->
-                switch (field.getType()) {
-                  case MESSAGE, ENUM, UINT64, UINT32 -> true;
-                  default -> false;
-                })
+        .filter(field ->
+            switch (field.getType()) {
+              case MESSAGE, ENUM, UINT64, UINT32 -> true;
+              default -> false;
+            })
         .sorted()
         .toList();
   }

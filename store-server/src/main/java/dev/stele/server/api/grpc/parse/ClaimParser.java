@@ -55,10 +55,9 @@ public final class ClaimParser {
 
   private static String pool(String name) {
     Key.violation(Bytes.utf8(KindNames.POOL + "/" + name))
-        .ifPresent(
-            violation -> {
-              throw invalid("pool", violation);
-            });
+        .ifPresent(violation -> {
+          throw invalid("pool", violation);
+        });
     return name;
   }
 

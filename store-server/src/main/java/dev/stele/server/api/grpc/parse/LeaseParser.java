@@ -76,10 +76,9 @@ public final class LeaseParser {
             RequestFields.bytes(request.getMetadata()));
     lease
         .violation()
-        .ifPresent(
-            wrong -> {
-              throw invalid(wrong.field(), wrong.message());
-            });
+        .ifPresent(wrong -> {
+          throw invalid(wrong.field(), wrong.message());
+        });
     return new Acquire(
         new AcquireLease(name, lease.holder(), lease.ttlMillis(), lease.metadata()),
         tag,

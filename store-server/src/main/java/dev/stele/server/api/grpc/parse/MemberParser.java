@@ -84,10 +84,9 @@ public final class MemberParser {
     }
     new LeaseRecord(name, request.getTtlMillis(), Bytes.EMPTY)
         .violation()
-        .ifPresent(
-            wrong -> {
-              throw invalid(wrong.field(), wrong.message());
-            });
+        .ifPresent(wrong -> {
+          throw invalid(wrong.field(), wrong.message());
+        });
     return new RegisterMember(
         name, MemberBody.record(member), request.getTtlMillis(), endpoints(name, request));
   }
@@ -96,10 +95,9 @@ public final class MemberParser {
   private static String name(String name) {
     LeaseRecord.nameViolation(Members.leaseName(name))
         .or(() -> LeaseRecord.holderViolation(name))
-        .ifPresent(
-            violation -> {
-              throw invalid("name", violation);
-            });
+        .ifPresent(violation -> {
+          throw invalid("name", violation);
+        });
     return name;
   }
 
@@ -140,10 +138,9 @@ public final class MemberParser {
 
   private static void require(Bytes key, String field) {
     Key.violation(key)
-        .ifPresent(
-            violation -> {
-              throw invalid(field, violation);
-            });
+        .ifPresent(violation -> {
+          throw invalid(field, violation);
+        });
   }
 
   public static DeregisterMember deregister(DeregisterMemberRequest request) {

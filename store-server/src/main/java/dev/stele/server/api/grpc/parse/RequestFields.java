@@ -131,10 +131,9 @@ public final class RequestFields {
   /** Checks the name of a lease, which is its key without the kind. */
   static void leaseName(String name, String field) {
     LeaseRecord.nameViolation(name)
-        .ifPresent(
-            violation -> {
-              throw invalid(field, violation);
-            });
+        .ifPresent(violation -> {
+          throw invalid(field, violation);
+        });
   }
 
   /** A lease that the request must name. */
@@ -212,10 +211,9 @@ public final class RequestFields {
         // It may still be the beginning of a valid key.
         violation = Key.storedViolation(Bytes.wrap(value.concat(rest(wholeKind)).toByteArray()));
       }
-      violation.ifPresent(
-          wrong -> {
-            throw invalid(field, wrong);
-          });
+      violation.ifPresent(wrong -> {
+        throw invalid(field, wrong);
+      });
       return prefix;
     }
 

@@ -74,10 +74,9 @@ public final class WatchParser {
     for (int i = 0; i < kinds.size(); i++) {
       String place = field + ".kinds[" + i + "]";
       KindNames.violation(kinds.get(i))
-          .ifPresent(
-              violation -> {
-                throw invalid(place, violation);
-              });
+          .ifPresent(violation -> {
+            throw invalid(place, violation);
+          });
     }
     return Selector.kinds(kinds);
   }
@@ -98,9 +97,8 @@ public final class WatchParser {
       withoutPrefix.remove(
           Targets.kindOfPrefix(request.getKeyPrefixes(i))
               .filter(kinds::contains)
-              .orElseThrow(
-                  () ->
-                      invalid(place, "must start with one of selector.kinds " + kinds + " and /")));
+              .orElseThrow(() ->
+                  invalid(place, "must start with one of selector.kinds " + kinds + " and /")));
     }
     if (count > 0 && !withoutPrefix.isEmpty()) {
       String kind = withoutPrefix.first();

@@ -93,11 +93,10 @@ record Handshake(PeerIdentity identity, String group) {
 
   /** The called node's first message. */
   static byte[] challenge(ByteString nonce) {
-    return write(
-        out -> {
-          out.writeByte(VERSION);
-          nonce.writeTo(out);
-        });
+    return write(out -> {
+      out.writeByte(VERSION);
+      nonce.writeTo(out);
+    });
   }
 
   /** The nonce of a challenge. */
@@ -112,15 +111,14 @@ record Handshake(PeerIdentity identity, String group) {
 
   /** The caller's answer. */
   byte[] claim(Parties parties) {
-    return write(
-        out -> {
-          out.writeByte(VERSION);
-          out.writeUTF(group);
-          out.writeUTF(parties.caller());
-          out.writeUTF(parties.called());
-          parties.callersNonce().writeTo(out);
-          out.write(proof(identity.secret(), Part.CALLER, parties));
-        });
+    return write(out -> {
+      out.writeByte(VERSION);
+      out.writeUTF(group);
+      out.writeUTF(parties.caller());
+      out.writeUTF(parties.called());
+      parties.callersNonce().writeTo(out);
+      out.write(proof(identity.secret(), Part.CALLER, parties));
+    });
   }
 
   /**
@@ -188,17 +186,16 @@ record Handshake(PeerIdentity identity, String group) {
 
   private byte[] proof(String secret, Part part, Parties parties) {
     byte[] signed =
-        write(
-            out -> {
-              out.writeUTF("stele raft");
-              out.writeByte(VERSION);
-              out.writeUTF(part.name());
-              out.writeUTF(group);
-              out.writeUTF(parties.caller());
-              out.writeUTF(parties.called());
-              parties.callersNonce().writeTo(out);
-              parties.calledNonce().writeTo(out);
-            });
+        write(out -> {
+          out.writeUTF("stele raft");
+          out.writeByte(VERSION);
+          out.writeUTF(part.name());
+          out.writeUTF(group);
+          out.writeUTF(parties.caller());
+          out.writeUTF(parties.called());
+          parties.callersNonce().writeTo(out);
+          parties.calledNonce().writeTo(out);
+        });
     try {
       Mac mac = Mac.getInstance(ALGORITHM);
       mac.init(new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), ALGORITHM));

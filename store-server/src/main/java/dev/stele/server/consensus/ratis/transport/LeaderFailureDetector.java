@@ -103,19 +103,18 @@ final class LeaderFailureDetector {
     if (inbound.isConnected(node)) {
       return;
     }
-    block(
-        () -> {
-          Followed followed = followed(node);
-          if (followed == null) {
-            return;
-          }
-          if (refuses(transport.address(followed.leader()))) {
-            int turn = followed.turnOf(server.getId());
-            later(turn * settings.turnNanos(), () -> block(() -> call(followed)));
-          } else if (polls > 1) {
-            later(RETRY_NANOS, () -> poll(node, polls - 1));
-          }
-        });
+    block(() -> {
+      Followed followed = followed(node);
+      if (followed == null) {
+        return;
+      }
+      if (refuses(transport.address(followed.leader()))) {
+        int turn = followed.turnOf(server.getId());
+        later(turn * settings.turnNanos(), () -> block(() -> call(followed)));
+      } else if (polls > 1) {
+        later(RETRY_NANOS, () -> poll(node, polls - 1));
+      }
+    });
   }
 
   /** Null if this node does not follow {@code node}, or is not eligible to succeed it. */
@@ -184,14 +183,13 @@ final class LeaderFailureDetector {
     List<RequestVoteRequestProto> queries =
         followed.survivors().stream()
             .filter(id -> !id.equals(server.getId()))
-            .map(
-                id ->
-                    RequestVoteRequestProto.newBuilder()
-                        .setServerRequest(request(server.getId(), id))
-                        .setCandidateTerm(term)
-                        .setCandidateLastEntry(last.toProto())
-                        .setPreVote(true)
-                        .build())
+            .map(id ->
+                RequestVoteRequestProto.newBuilder()
+                    .setServerRequest(request(server.getId(), id))
+                    .setCandidateTerm(term)
+                    .setCandidateLastEntry(last.toProto())
+                    .setPreVote(true)
+                    .build())
             .toList();
     List<RequestVoteReplyProto> answers =
         transport.soundOut(queries, settings.electionTimeoutMin().toNanos());
@@ -216,19 +214,18 @@ final class LeaderFailureDetector {
 
   private void block(Step step) {
     try {
-      threads.block(
-          () -> {
-            try {
-              step.run();
-            } catch (IOException | RuntimeException e) {
-              LOG.atDebug()
-                  .addKeyValue("node", settings.selfId())
-                  .setCause(e)
-                  .log("cannot probe the leader");
-            } catch (InterruptedException closing) {
-              Thread.currentThread().interrupt();
-            }
-          });
+      threads.block(() -> {
+        try {
+          step.run();
+        } catch (IOException | RuntimeException e) {
+          LOG.atDebug()
+              .addKeyValue("node", settings.selfId())
+              .setCause(e)
+              .log("cannot probe the leader");
+        } catch (InterruptedException closing) {
+          Thread.currentThread().interrupt();
+        }
+      });
     } catch (RejectedExecutionException closing) {
       LOG.atDebug()
           .addKeyValue("node", settings.selfId())

@@ -250,13 +250,12 @@ final class OutboundConnection {
   /** The caller no longer waits for {@code answer}; any thread. */
   void giveUp(CompletableFuture<?> answer) {
     answer.cancel(false);
-    onLoop(
-        () -> {
-          pending.values().removeIf(call -> !call.answer().isWanted());
-          if (isUp() && settings.ticker().nanos() - contactNanos > settings.silenceNanos()) {
-            drop("the peer is not responding");
-          }
-        });
+    onLoop(() -> {
+      pending.values().removeIf(call -> !call.answer().isWanted());
+      if (isUp() && settings.ticker().nanos() - contactNanos > settings.silenceNanos()) {
+        drop("the peer is not responding");
+      }
+    });
   }
 
   /** Runs {@code step} on the loop; false when that is closed. Any thread. */
@@ -323,11 +322,10 @@ final class OutboundConnection {
   /** A DNS lookup may be slow. */
   private void resolve(CallerHandshake begun) {
     try {
-      threads.block(
-          () -> {
-            InetSocketAddress target = address.get().resolveQuickly();
-            onLoop(() -> open(begun, target));
-          });
+      threads.block(() -> {
+        InetSocketAddress target = address.get().resolveQuickly();
+        onLoop(() -> open(begun, target));
+      });
     } catch (RejectedExecutionException e) {
       lost(begun, e);
     }
@@ -347,12 +345,11 @@ final class OutboundConnection {
             .client()
             .handler(begun)
             .connect(target)
-            .addListener(
-                done -> {
-                  if (!done.isSuccess()) {
-                    lost(begun, done.cause());
-                  }
-                });
+            .addListener(done -> {
+              if (!done.isSuccess()) {
+                lost(begun, done.cause());
+              }
+            });
   }
 
   /**

@@ -233,16 +233,15 @@ final class RaftRequestHandler {
       RaftRpcRequestProto addresses,
       MessageLite request,
       Runnable serve) {
-    caller.arrive(
-        () -> {
-          try {
-            settings.history().admit(addresses, request);
-          } catch (IOException | RuntimeException e) {
-            caller.fail(call, e);
-            return;
-          }
-          serve.run();
-        });
+    caller.arrive(() -> {
+      try {
+        settings.history().admit(addresses, request);
+      } catch (IOException | RuntimeException e) {
+        caller.fail(call, e);
+        return;
+      }
+      serve.run();
+    });
   }
 
   /** The index carries this node's wall clock. Release 0.4.0 leaves it at 0, and ignores it. */
@@ -347,11 +346,10 @@ final class RaftRequestHandler {
       }
       blocked = true;
       try {
-        threads.block(
-            () -> {
-              serve(append);
-              unblock();
-            });
+        threads.block(() -> {
+          serve(append);
+          unblock();
+        });
       } catch (RejectedExecutionException e) {
         blocked = false;
         append.caller().fail(append.call(), e);
@@ -361,11 +359,10 @@ final class RaftRequestHandler {
 
   private void unblock() {
     try {
-      loop.execute(
-          () -> {
-            blocked = false;
-            next();
-          });
+      loop.execute(() -> {
+        blocked = false;
+        next();
+      });
     } catch (RejectedExecutionException e) {
       // The node is closed: the appends that wait are dropped.
       LOG.atDebug().addKeyValue("node", settings.selfId()).log("closed while appends were queued");

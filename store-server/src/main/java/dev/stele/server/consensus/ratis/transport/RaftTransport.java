@@ -299,14 +299,13 @@ final class RaftTransport implements RaftServerRpc {
           .log("not all peers responded");
     }
     List<RequestVoteReplyProto> answers = new ArrayList<>();
-    asked.forEach(
-        (connection, answer) -> {
-          if (!answer.isDone()) {
-            connection.giveUp(answer);
-          } else if (!answer.isCompletedExceptionally()) {
-            answers.add(answer.join());
-          }
-        });
+    asked.forEach((connection, answer) -> {
+      if (!answer.isDone()) {
+        connection.giveUp(answer);
+      } else if (!answer.isCompletedExceptionally()) {
+        answers.add(answer.join());
+      }
+    });
     return answers;
   }
 

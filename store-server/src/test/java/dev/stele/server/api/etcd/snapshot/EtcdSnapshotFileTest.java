@@ -53,16 +53,15 @@ final class EtcdSnapshotFileTest {
   /** Keys in key order. Three share each revision, and later keys have earlier ones. */
   private static List<KeyValue> keys(int count, IntUnaryOperator valueBytes) {
     return IntStream.range(0, count)
-        .mapToObj(
-            i ->
-                KeyValue.newBuilder()
-                    .setKey(ByteString.copyFromUtf8("/k" + (1_000_000 + i)))
-                    .setValue(ByteString.copyFromUtf8("v".repeat(valueBytes.applyAsInt(i))))
-                    .setCreateRevision(2)
-                    .setModRevision(2 + (count - i) / 3)
-                    .setVersion(1 + i % 4)
-                    .setLease(i % 5 == 0 ? -2 : 0)
-                    .build())
+        .mapToObj(i ->
+            KeyValue.newBuilder()
+                .setKey(ByteString.copyFromUtf8("/k" + (1_000_000 + i)))
+                .setValue(ByteString.copyFromUtf8("v".repeat(valueBytes.applyAsInt(i))))
+                .setCreateRevision(2)
+                .setModRevision(2 + (count - i) / 3)
+                .setVersion(1 + i % 4)
+                .setLease(i % 5 == 0 ? -2 : 0)
+                .build())
         .toList();
   }
 

@@ -20,17 +20,15 @@ final class TurnQueueTest {
     AtomicInteger done = new AtomicInteger();
     CompletableFuture<Integer> before = new CompletableFuture<>();
     try {
-      assertThatThrownBy(
-              () ->
-                  IntStream.range(0, 300)
-                      .forEach(
-                          i ->
-                              queue.execute(
-                                  flood,
-                                  () -> {
-                                    open.join();
-                                    done.incrementAndGet();
-                                  })))
+      assertThatThrownBy(() ->
+              IntStream.range(0, 300)
+                  .forEach(i ->
+                      queue.execute(
+                          flood,
+                          () -> {
+                            open.join();
+                            done.incrementAndGet();
+                          })))
           .isInstanceOf(RejectedExecutionException.class);
       queue.execute(new Share("other", false), () -> before.complete(done.get()));
     } finally {

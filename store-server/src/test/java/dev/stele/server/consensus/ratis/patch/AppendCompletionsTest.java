@@ -54,11 +54,10 @@ final class AppendCompletionsTest {
   @Test
   void heartbeatCompletesInlineOnEventLoop() throws Exception {
     Future<Boolean> finished =
-        loop.submit(
-            () ->
-                CompletableFuture.completedFuture(true)
-                    .whenCompleteAsync((done, failure) -> {}, executor)
-                    .isDone());
+        loop.submit(() ->
+            CompletableFuture.completedFuture(true)
+                .whenCompleteAsync((done, failure) -> {}, executor)
+                .isDone());
     assertThat(finished.get()).isTrue();
   }
 

@@ -124,14 +124,14 @@ final class RatisPatchesIT {
 
     String script() {
       return """
-          RULE off
-          CLASS %sconsensus.ratis.%s
-          METHOD %s
-          AT %s
-          IF %s
-          DO flag("off") && traceln("%s"); System.setProperty("patch.off", "true"); return %s
-          ENDRULE
-          """
+      RULE off
+      CLASS %sconsensus.ratis.%s
+      METHOD %s
+      AT %s
+      IF %s
+      DO flag("off") && traceln("%s"); System.setProperty("patch.off", "true"); return %s
+      ENDRULE
+      """
           .formatted(SERVER, type, method, at, condition, TURNED_OFF, result);
     }
   }

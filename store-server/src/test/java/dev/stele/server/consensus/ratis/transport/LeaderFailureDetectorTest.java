@@ -158,19 +158,18 @@ final class LeaderFailureDetectorTest {
     ServerSocket door = new ServerSocket(address.port(), 10, InetAddress.getLoopbackAddress());
     open.add(door);
     CompletableFuture<Void> unusedDoor =
-        CompletableFuture.runAsync(
-            () -> {
-              try {
-                while (true) {
-                  door.accept().close();
-                  taken.incrementAndGet();
-                }
-              } catch (SocketException closed) {
-                assertThat(door.isClosed()).isTrue();
-              } catch (IOException e) {
-                throw new IllegalStateException(e);
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          try {
+            while (true) {
+              door.accept().close();
+              taken.incrementAndGet();
+            }
+          } catch (SocketException closed) {
+            assertThat(door.isClosed()).isTrue();
+          } catch (IOException e) {
+            throw new IllegalStateException(e);
+          }
+        });
     return door;
   }
 

@@ -226,14 +226,13 @@ final class RaftTransportTest {
       earlier.bind(HostPort.of(at2).resolve());
       earlier.setSoTimeout((int) MAX_WAIT.toMillis());
       CompletableFuture<Long> voted =
-          CompletableFuture.supplyAsync(
-              () -> {
-                try {
-                  return n1.requestVote(vote("n1", "n2", 7)).getTerm();
-                } catch (IOException e) {
-                  throw new UncheckedIOException(e);
-                }
-              });
+          CompletableFuture.supplyAsync(() -> {
+            try {
+              return n1.requestVote(vote("n1", "n2", 7)).getTerm();
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
       RawPeer n2 = RawPeer.accept(earlier.accept(), new PeerIdentity("n2", "secret"), GROUP);
       peers.add(n2);
       n2.vote(
@@ -275,14 +274,13 @@ final class RaftTransportTest {
       pretender.bind(address.resolve());
       pretender.setSoTimeout((int) MAX_WAIT.toMillis());
       Thread asking =
-          new Thread(
-              () -> {
-                try {
-                  n1.requestVote(vote("n1", "n2", 7));
-                } catch (IOException e) {
-                  votes.addAndGet(100);
-                }
-              });
+          new Thread(() -> {
+            try {
+              n1.requestVote(vote("n1", "n2", 7));
+            } catch (IOException e) {
+              votes.addAndGet(100);
+            }
+          });
       asking.start();
       try (RawPeer caller = new RawPeer(pretender.accept())) {
         caller.write(FrameKind.CHALLENGE, 0, Handshake.challenge(Handshake.nonce()));
@@ -495,13 +493,12 @@ final class RaftTransportTest {
 
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () -> {
-              assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 8)))
-                  .isInstanceOf(IOException.class);
-              assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 8)))
-                  .isInstanceOf(IOException.class);
-            });
+        .untilAsserted(() -> {
+          assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 8)))
+              .isInstanceOf(IOException.class);
+          assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 8)))
+              .isInstanceOf(IOException.class);
+        });
   }
 
   /** It got hold of the secret, too. */
@@ -562,14 +559,13 @@ final class RaftTransportTest {
 
     await()
         .atMost(MAX_WAIT)
-        .untilAsserted(
-            () -> {
-              assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 8)))
-                  .hasStackTraceContaining("n2 answers without TLS")
-                  .hasStackTraceContaining("--peer-cert-file");
-              assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 8)))
-                  .isInstanceOf(IOException.class);
-            });
+        .untilAsserted(() -> {
+          assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 8)))
+              .hasStackTraceContaining("n2 answers without TLS")
+              .hasStackTraceContaining("--peer-cert-file");
+          assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 8)))
+              .isInstanceOf(IOException.class);
+        });
   }
 
   @Test

@@ -210,17 +210,16 @@ abstract class SimNode
     }
     long commit = Math.min(request.getLeaderCommit(), previous + entries.size());
     return log.write(entries)
-        .thenApply(
-            written ->
-                reply
-                    .setResult(AppendResult.SUCCESS)
-                    .setFollowerCommit(
-                        log.updateCommitIndex(commit, term, false)
-                            ? commit
-                            : log.getLastCommittedIndex())
-                    .setMatchIndex(entries.isEmpty() ? -1 : first + entries.size() - 1)
-                    .setNextIndex(entries.isEmpty() ? log.getNextIndex() : first + entries.size())
-                    .build());
+        .thenApply(written ->
+            reply
+                .setResult(AppendResult.SUCCESS)
+                .setFollowerCommit(
+                    log.updateCommitIndex(commit, term, false)
+                        ? commit
+                        : log.getLastCommittedIndex())
+                .setMatchIndex(entries.isEmpty() ? -1 : first + entries.size() - 1)
+                .setNextIndex(entries.isEmpty() ? log.getNextIndex() : first + entries.size())
+                .build());
   }
 
   private static CompletableFuture<AppendEntriesReplyProto> refusal(

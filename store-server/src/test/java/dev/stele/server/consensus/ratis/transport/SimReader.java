@@ -87,15 +87,14 @@ final class SimReader {
     CompletableFuture<Void> unused =
         reads
             .linearizable(node.time.nanos() + TIMEOUT_NANOS)
-            .thenAccept(
-                answer -> {
-                  if (answer instanceof Admitted) {
-                    lastReadIndex = applied.position().index();
-                    node.time.reached.add(
-                        node.isLeader() ? Situation.READ_AT_LEADER : Situation.READ_AT_FOLLOWER);
-                    node.cluster.invariants.read(node, lastReadIndex, committed);
-                  }
-                });
+            .thenAccept(answer -> {
+              if (answer instanceof Admitted) {
+                lastReadIndex = applied.position().index();
+                node.time.reached.add(
+                    node.isLeader() ? Situation.READ_AT_LEADER : Situation.READ_AT_FOLLOWER);
+                node.cluster.invariants.read(node, lastReadIndex, committed);
+              }
+            });
     tickLater();
   }
 
