@@ -39,19 +39,14 @@ public record Founding(LifecycleSettings settings) {
   }
 
   Transition on(Surveying state, Event event) {
-    if (event instanceof Event.Observed) {
-      return to(state, new Effect.Survey());
-    }
-    if (event instanceof Event.Invited && settings.join()) {
-      return confirm(Belonging.NEWCOMER);
-    }
-    if (event instanceof Event.InvitedBack && settings.join()) {
-      return rejoin();
-    }
-    if (event instanceof Called call) {
-      return called(state, call);
-    }
-    return event instanceof Surveyed survey ? surveyed(state, survey) : to(state);
+    return switch (event) {
+      case Event.Observed _ -> to(state, new Effect.Survey());
+      case Event.Invited _ when settings.join() -> confirm(Belonging.NEWCOMER);
+      case Event.InvitedBack _ when settings.join() -> rejoin();
+      case Called call -> called(state, call);
+      case Surveyed survey -> surveyed(state, survey);
+      default -> to(state);
+    };
   }
 
   /** The caller need not be a founder: the only survivor may be a node that was added later. */
@@ -96,10 +91,10 @@ public record Founding(LifecycleSettings settings) {
     survey
         .answers()
         .forEach((peer, answer) -> {
-          if (answer instanceof Empty || answer instanceof HasData) {
-            missing.remove(peer);
-          } else if (!(answer instanceof Silent && missing.get(peer) instanceof Refuses)) {
-            missing.put(peer, answer);
+          switch (answer) {
+            case Empty _, HasData _ -> missing.remove(peer);
+            case Silent _ when missing.get(peer) instanceof Refuses -> {}
+            case Silent _, Refuses _ -> missing.put(peer, answer);
           }
         });
     String witness = witness(before, survey);

@@ -192,24 +192,17 @@ public final class MembershipPlan {
 
   public static Step next(Change change, Situation now) {
     MembershipPlan plan = new MembershipPlan(now);
-    if (change instanceof Add add) {
-      return plan.add(add);
-    }
-    if (change instanceof Promote promote) {
-      return plan.promote(promote.id());
-    }
-    if (change instanceof Remove remove) {
-      return plan.remove(remove.id());
-    }
-    if (change instanceof Repair repair) {
-      return plan.find(repair.id())
-          .map(node -> plan.repair(repair, node))
-          .orElseGet(() -> plan.unknown(repair.id()));
-    }
-    if (change instanceof Membership.Move move) {
-      return plan.move(move.node());
-    }
-    return plan.transfer((Transfer) change);
+    return switch (change) {
+      case Add add -> plan.add(add);
+      case Promote promote -> plan.promote(promote.id());
+      case Remove remove -> plan.remove(remove.id());
+      case Repair repair ->
+          plan.find(repair.id())
+              .map(node -> plan.repair(repair, node))
+              .orElseGet(() -> plan.unknown(repair.id()));
+      case Membership.Move move -> plan.move(move.node());
+      case Transfer transfer -> plan.transfer(transfer);
+    };
   }
 
   /** The next step of a repair whose new incarnation runs {@code at} other addresses. */

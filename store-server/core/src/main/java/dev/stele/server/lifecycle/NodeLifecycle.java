@@ -53,58 +53,43 @@ public record NodeLifecycle(LifecycleSettings settings) {
   private static final String REQUESTED = "an operator ran `stele cluster rejoin`";
 
   public Transition on(State state, Event event) {
-    if (state instanceof Stopped || state instanceof Removed) {
-      return to(state);
-    }
-    if (event instanceof Event.Stop) {
-      return to(new Stopped());
-    }
-    if (event instanceof Event.Exchanged) {
-      return to(new Stopped(), new Exit(Exit.Cause.EXCHANGED));
-    }
-    if (state instanceof Starting starting) {
-      return starting(starting, event);
-    }
-    if (state instanceof SettingAside settingAside) {
-      return settingAside(settingAside, event);
-    }
-    if (event instanceof Event.OpenFailed failed) {
-      return openFailed(state, failed);
-    }
-    if (state instanceof Relaying) {
-      return relaying(state, event);
-    }
-    if (event instanceof Event.Reopen) {
-      return to(new Starting(state.damage()), new Close(false), new Load());
-    }
-    if (event instanceof Event.RejoinRequested) {
-      return requested(state);
-    }
-    if (state instanceof Surveying surveying) {
-      return new Founding(settings).on(surveying, event);
-    }
-    return state.usesRaft() || state instanceof Quarantined
-        ? withData(state, event)
-        : confirming((Confirming) state, event);
+    // The order matters: an event's case applies only to the states below it.
+    return switch (state) {
+      case Stopped _, Removed _ -> to(state);
+      case State _ when event instanceof Event.Stop -> to(new Stopped());
+      case State _ when event instanceof Event.Exchanged ->
+          to(new Stopped(), new Exit(Exit.Cause.EXCHANGED));
+      case Starting starting -> starting(starting, event);
+      case SettingAside settingAside -> settingAside(settingAside, event);
+      case State _ when event instanceof Event.OpenFailed failed -> openFailed(state, failed);
+      case Relaying _ -> relaying(state, event);
+      case State _ when event instanceof Event.Reopen ->
+          to(new Starting(state.damage()), new Close(false), new Load());
+      case State _ when event instanceof Event.RejoinRequested -> requested(state);
+      case Surveying surveying -> new Founding(settings).on(surveying, event);
+      case Confirming confirming when !confirming.usesRaft() -> confirming(confirming, event);
+      case Confirming _, Joining _, Rejoining _, Restored _, Syncing _, Serving _, Unfit _ ->
+          withData(state, event);
+    };
   }
 
   private Transition starting(Starting state, Event event) {
-    if (event instanceof Event.Started started) {
-      Optional<SetAsideReason> reason =
-          started.requested()
-              ? Optional.of(request(started.damage()))
-              : started.damage().flatMap(this::automatic);
-      return reason
-          .map(it -> to(new SettingAside(it, started.damage(), true), new AskConsent(it)))
-          .orElseGet(() -> to(state, new Load()));
-    }
-    if (event instanceof DamageFound found && isWorse(found.damage(), state)) {
-      return to(new Starting(Optional.of(found.damage())), new SaveDamage(found.damage()));
-    }
-    if (event instanceof Loaded loaded) {
-      return loaded(loaded, loaded.damage().filter(it -> isWorse(it, state)).or(state::damage));
-    }
-    return to(state);
+    return switch (event) {
+      case Event.Started started -> {
+        Optional<SetAsideReason> reason =
+            started.requested()
+                ? Optional.of(request(started.damage()))
+                : started.damage().flatMap(this::automatic);
+        yield reason
+            .map(it -> to(new SettingAside(it, started.damage(), true), new AskConsent(it)))
+            .orElseGet(() -> to(state, new Load()));
+      }
+      case DamageFound(Damage damage) when isWorse(damage, state) ->
+          to(new Starting(Optional.of(damage)), new SaveDamage(damage));
+      case Loaded loaded ->
+          loaded(loaded, loaded.damage().filter(it -> isWorse(it, state)).or(state::damage));
+      default -> to(state);
+    };
   }
 
   private Transition loaded(Loaded loaded, Optional<Damage> damage) {
@@ -164,30 +149,20 @@ public record NodeLifecycle(LifecycleSettings settings) {
   }
 
   private Transition withData(State state, Event event) {
-    if (event instanceof DamageFound found) {
-      return damaged(state, found.damage());
-    }
-    if (event instanceof Called call) {
-      return called(state, call);
-    }
-    if (event instanceof Event.InvitedBack && state instanceof Joining) {
-      return Founding.rejoin();
-    }
-    if (event instanceof Event.Superseded superseded) {
-      boolean isEmpty =
-          state instanceof Joining || (state instanceof Syncing && !superseded.hasData());
-      return isEmpty ? Founding.rejoin() : damaged(state, Damage.OBSOLETE);
-    }
-    if (event instanceof Consent consent) {
-      return consentWhileOpen(state, consent);
-    }
-    if (state instanceof Confirming confirming) {
-      return confirming(confirming, event);
-    }
-    if (event instanceof Listed listed && state.usesRaft() && !state.isNewcomer()) {
-      return listed(state, listed);
-    }
-    return event instanceof Observed sample ? observed(state, sample) : to(state);
+    return switch (event) {
+      case DamageFound(Damage damage) -> damaged(state, damage);
+      case Called call -> called(state, call);
+      case Event.InvitedBack _ when state instanceof Joining -> Founding.rejoin();
+      case Event.Superseded(boolean hasData) -> {
+        boolean isEmpty = state instanceof Joining || (state instanceof Syncing && !hasData);
+        yield isEmpty ? Founding.rejoin() : damaged(state, Damage.OBSOLETE);
+      }
+      case Consent consent -> consentWhileOpen(state, consent);
+      case Event _ when state instanceof Confirming confirming -> confirming(confirming, event);
+      case Listed listed when state.usesRaft() && !state.isNewcomer() -> listed(state, listed);
+      case Observed sample -> observed(state, sample);
+      default -> to(state);
+    };
   }
 
   /** A quarantined node reopens, which ends its Raft connections and its clients' streams. */

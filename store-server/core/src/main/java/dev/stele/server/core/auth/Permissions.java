@@ -130,31 +130,32 @@ public final class Permissions {
   }
 
   private Permissions with(String name, AuthRecord record) {
-    if (record instanceof Role role) {
-      return new Permissions(
-          roles.with(name, CompiledRole.of(role)), grants, tokens, issuers, denials, tenants, mode);
-    }
-    if (record instanceof Grant grant) {
-      return new Permissions(
-          roles, grants.with(name, grant), tokens, issuers, denials, tenants, mode);
-    }
-    if (record instanceof Token token) {
-      return new Permissions(
-          roles, grants, tokens.with(name, token), issuers, denials, tenants, mode);
-    }
-    if (record instanceof Issuer issuer) {
-      return new Permissions(
-          roles, grants, tokens, issuers.with(name, issuer), denials, tenants, mode);
-    }
-    if (record instanceof Tenant tenant) {
-      return new Permissions(
-          roles, grants, tokens, issuers, denials, tenants.with(name, tenant), mode);
-    }
-    if (record instanceof Denial denial) {
-      return new Permissions(
-          roles, grants, tokens, issuers, denials.with(name, denial), tenants, mode);
-    }
-    return new Permissions(roles, grants, tokens, issuers, denials, tenants, (Mode) record);
+    return switch (record) {
+      case Role role ->
+          new Permissions(
+              roles.with(name, CompiledRole.of(role)),
+              grants,
+              tokens,
+              issuers,
+              denials,
+              tenants,
+              mode);
+      case Grant grant ->
+          new Permissions(roles, grants.with(name, grant), tokens, issuers, denials, tenants, mode);
+      case Token token ->
+          new Permissions(roles, grants, tokens.with(name, token), issuers, denials, tenants, mode);
+      case Issuer issuer ->
+          new Permissions(
+              roles, grants, tokens, issuers.with(name, issuer), denials, tenants, mode);
+      case Tenant tenant ->
+          new Permissions(
+              roles, grants, tokens, issuers, denials, tenants.with(name, tenant), mode);
+      case Denial denial ->
+          new Permissions(
+              roles, grants, tokens, issuers, denials.with(name, denial), tenants, mode);
+      case Mode newMode ->
+          new Permissions(roles, grants, tokens, issuers, denials, tenants, newMode);
+    };
   }
 
   private Permissions without(Place place) {
@@ -205,32 +206,29 @@ public final class Permissions {
 
   private Optional<Violation> placeViolation(Place place, AuthRecord record) {
     String name = place.name();
-    if (record instanceof Role) {
-      return name.equals(ADMIN)
-          ? violation("key", "names the role " + ADMIN + ", which is fixed")
-          : fullViolation(roles.size(), roles.get(name), Limits.ROLES_MAX, "roles");
-    }
-    if (record instanceof Grant) {
-      return fullViolation(grants.size(), grants.get(name), Limits.GRANTS_MAX, "grants");
-    }
-    if (record instanceof Token token) {
-      return fullViolation(tokens.size(), tokens.get(name), Limits.TOKENS_MAX, "tokens")
-          .or(() -> sharedViolation(name, token));
-    }
-    if (record instanceof Issuer issuer) {
-      return fullViolation(issuers.size(), issuers.get(name), Limits.ISSUERS_MAX, "issuers")
-          .or(() -> issuerViolation(name, issuer));
-    }
-    if (record instanceof Tenant tenant) {
-      PersistentMap<Tenant> all = tenants.byName();
-      return Tenant.nameViolation(name)
-          .flatMap(why -> violation("key", why))
-          .or(() -> fullViolation(all.size(), all.get(name), Limits.TENANTS_MAX, "tenants"))
-          .or(() -> tenants.overlap(name, tenant).flatMap(why -> violation("body", why)));
-    }
-    return record instanceof Denial
-        ? fullViolation(denials.size(), denials.get(name), Limits.DENIALS_MAX, "denials")
-        : Optional.empty();
+    return switch (record) {
+      case Role _ ->
+          name.equals(ADMIN)
+              ? violation("key", "names the role " + ADMIN + ", which is fixed")
+              : fullViolation(roles.size(), roles.get(name), Limits.ROLES_MAX, "roles");
+      case Grant _ -> fullViolation(grants.size(), grants.get(name), Limits.GRANTS_MAX, "grants");
+      case Token token ->
+          fullViolation(tokens.size(), tokens.get(name), Limits.TOKENS_MAX, "tokens")
+              .or(() -> sharedViolation(name, token));
+      case Issuer issuer ->
+          fullViolation(issuers.size(), issuers.get(name), Limits.ISSUERS_MAX, "issuers")
+              .or(() -> issuerViolation(name, issuer));
+      case Tenant tenant -> {
+        PersistentMap<Tenant> all = tenants.byName();
+        yield Tenant.nameViolation(name)
+            .flatMap(why -> violation("key", why))
+            .or(() -> fullViolation(all.size(), all.get(name), Limits.TENANTS_MAX, "tenants"))
+            .or(() -> tenants.overlap(name, tenant).flatMap(why -> violation("body", why)));
+      }
+      case Denial _ ->
+          fullViolation(denials.size(), denials.get(name), Limits.DENIALS_MAX, "denials");
+      case Mode _ -> Optional.empty();
+    };
   }
 
   private static Optional<Violation> fullViolation(

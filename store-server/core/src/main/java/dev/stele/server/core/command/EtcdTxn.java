@@ -91,26 +91,27 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
   }
 
   private static void requirePermissions(CommandRights rights, EtcdStep step, String field) {
-    if (step instanceof Put put) {
-      Key key = EtcdKeys.encode(put.key());
-      rights.key(Access.WRITE, key, field);
-      if (put.returnsPrevious()) {
-        rights.key(Access.READ, key, field);
+    switch (step) {
+      case Put put -> {
+        Key key = EtcdKeys.encode(put.key());
+        rights.key(Access.WRITE, key, field);
+        if (put.returnsPrevious()) {
+          rights.key(Access.READ, key, field);
+        }
+        if (put.lease() != EtcdKeys.NO_LEASE) {
+          String lease = EtcdKeys.leaseName(put.lease());
+          rights.lease(Access.WRITE, lease, field);
+          rights.bond(key, lease, field);
+        }
       }
-      if (put.lease() != EtcdKeys.NO_LEASE) {
-        String lease = EtcdKeys.leaseName(put.lease());
-        rights.lease(Access.WRITE, lease, field);
-        rights.bond(key, lease, field);
+      case Delete delete -> {
+        rights.range(Access.WRITE, delete.range(), field);
+        if (delete.returnsPrevious()) {
+          rights.range(Access.READ, delete.range(), field);
+        }
       }
-    } else if (step instanceof Delete delete) {
-      rights.range(Access.WRITE, delete.range(), field);
-      if (delete.returnsPrevious()) {
-        rights.range(Access.READ, delete.range(), field);
-      }
-    } else if (step instanceof Range range) {
-      rights.range(Access.READ, range.range(), field);
-    } else {
-      ((EtcdTxn) step).requirePermissions(rights);
+      case Range range -> rights.range(Access.READ, range.range(), field);
+      case EtcdTxn nested -> nested.requirePermissions(rights);
     }
   }
 
@@ -126,14 +127,14 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
     }
     List<Step> steps = new ArrayList<>(branch.size());
     for (int i = 0; i < branch.size(); i++) {
-      EtcdStep step = branch.get(i);
-      if (step instanceof Put put) {
-        steps.add(new PutStep(EtcdKeys.encode(put.key()), put.value(), ""));
-      } else if (step instanceof Delete delete) {
-        steps.add(new DeleteStep(KindNames.ETCD, delete.range(), "key"));
-      } else if (step instanceof EtcdTxn nested) {
-        steps.addAll(writes(nested.then));
-        steps.addAll(writes(nested.orElse));
+      switch (branch.get(i)) {
+        case Put put -> steps.add(new PutStep(EtcdKeys.encode(put.key()), put.value(), ""));
+        case Delete delete -> steps.add(new DeleteStep(KindNames.ETCD, delete.range(), "key"));
+        case Range _ -> {}
+        case EtcdTxn nested -> {
+          steps.addAll(writes(nested.then));
+          steps.addAll(writes(nested.orElse));
+        }
       }
     }
     return steps;

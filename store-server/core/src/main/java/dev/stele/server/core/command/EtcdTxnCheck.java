@@ -61,23 +61,24 @@ final class EtcdTxnCheck {
   }
 
   private void shape(EtcdStep step, int allowed, int depth) {
-    if (step instanceof EtcdStep.Put put) {
-      writeSteps++;
-      key(put.key());
-      hasLongKey |= !EtcdKeys.fits(put.key());
-      if (put.ignoreValue() && put.value().length() > 0) {
-        refuse(EtcdRefusal.VALUE_PROVIDED, "value", "a put with ignore_value has a value");
+    switch (step) {
+      case EtcdStep.Put put -> {
+        writeSteps++;
+        key(put.key());
+        hasLongKey |= !EtcdKeys.fits(put.key());
+        if (put.ignoreValue() && put.value().length() > 0) {
+          refuse(EtcdRefusal.VALUE_PROVIDED, "value", "a put with ignore_value has a value");
+        }
+        if (put.ignoreLease() && put.lease() != EtcdKeys.NO_LEASE) {
+          refuse(EtcdRefusal.LEASE_PROVIDED, "lease", "a put with ignore_lease has a lease");
+        }
       }
-      if (put.ignoreLease() && put.lease() != EtcdKeys.NO_LEASE) {
-        refuse(EtcdRefusal.LEASE_PROVIDED, "lease", "a put with ignore_lease has a lease");
+      case EtcdStep.Delete delete -> {
+        writeSteps++;
+        key(delete.key());
       }
-    } else if (step instanceof EtcdStep.Delete delete) {
-      writeSteps++;
-      key(delete.key());
-    } else if (step instanceof EtcdStep.Range range) {
-      key(range.key());
-    } else {
-      shape((EtcdTxn) step, allowed, depth + 1);
+      case EtcdStep.Range range -> key(range.key());
+      case EtcdTxn nested -> shape(nested, allowed, depth + 1);
     }
   }
 
@@ -106,13 +107,14 @@ final class EtcdTxnCheck {
   /** What a step may write. Only one branch of a transaction runs, so the two may overlap. */
   private Writes writes(EtcdStep step) {
     Writes writes = new Writes();
-    if (step instanceof EtcdStep.Put put) {
-      writes.puts.add(EtcdKeys.encode(put.key()));
-    } else if (step instanceof EtcdStep.Delete delete) {
-      writes.deletes.add(delete.range());
-    } else if (step instanceof EtcdTxn txn) {
-      writes.add(writes(txn.then()));
-      writes.add(writes(txn.orElse()));
+    switch (step) {
+      case EtcdStep.Put put -> writes.puts.add(EtcdKeys.encode(put.key()));
+      case EtcdStep.Delete delete -> writes.deletes.add(delete.range());
+      case EtcdStep.Range _ -> {}
+      case EtcdTxn txn -> {
+        writes.add(writes(txn.then()));
+        writes.add(writes(txn.orElse()));
+      }
     }
     return writes;
   }

@@ -72,30 +72,36 @@ final class EtcdTxnRun {
 
   private EtcdOutcome run(EtcdStep step) {
     Position start = changeSet.nextPosition();
-    if (step instanceof EtcdTxn txn) {
-      boolean holds = true;
-      for (int i = 0; holds && i < txn.compares().size(); i++) {
-        holds = holds(txn.compares().get(i));
+    switch (step) {
+      case EtcdTxn txn -> {
+        return runBranch(txn, start);
       }
-      List<EtcdStep> branch = holds ? txn.then() : txn.orElse();
-      if (branch.size() == 1 && refusal == null) {
-        return outcome(start, holds, List.of(run(branch.get(0))));
+      case EtcdStep.Put put -> refusal = put(put).orElse(null);
+      case EtcdStep.Delete delete ->
+          refusal = changeSet.delete(delete.range(), "key").refusal().orElse(null);
+      case EtcdStep.Range range -> {
+        if (unreadable == null) {
+          unreadable = EtcdRefusal.ofRead(before.meta(), range.revision()).orElse(null);
+        }
       }
-      List<EtcdOutcome> steps = new ArrayList<>(branch.size());
-      for (int i = 0; i < branch.size() && refusal == null; i++) {
-        steps.add(run(branch.get(i)));
-      }
-      return outcome(start, holds, steps);
-    }
-    if (step instanceof EtcdStep.Put put) {
-      refusal = put(put).orElse(null);
-    } else if (step instanceof EtcdStep.Delete delete) {
-      refusal = changeSet.delete(delete.range(), "key").refusal().orElse(null);
-    } else if (unreadable == null) {
-      long revision = ((EtcdStep.Range) step).revision();
-      unreadable = EtcdRefusal.ofRead(before.meta(), revision).orElse(null);
     }
     return outcome(start, true, List.of());
+  }
+
+  private EtcdOutcome runBranch(EtcdTxn txn, Position start) {
+    boolean holds = true;
+    for (int i = 0; holds && i < txn.compares().size(); i++) {
+      holds = holds(txn.compares().get(i));
+    }
+    List<EtcdStep> branch = holds ? txn.then() : txn.orElse();
+    if (branch.size() == 1 && refusal == null) {
+      return outcome(start, holds, List.of(run(branch.get(0))));
+    }
+    List<EtcdOutcome> steps = new ArrayList<>(branch.size());
+    for (int i = 0; i < branch.size() && refusal == null; i++) {
+      steps.add(run(branch.get(i)));
+    }
+    return outcome(start, holds, steps);
   }
 
   private EtcdOutcome outcome(Position start, boolean succeeded, List<EtcdOutcome> steps) {

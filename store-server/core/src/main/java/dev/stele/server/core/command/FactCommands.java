@@ -79,10 +79,10 @@ public final class FactCommands {
     @Override
     public long fingerprint() {
       Fingerprint print = Fingerprint.of(101).add(key.bytes()).add(body);
-      if (expect instanceof Expect.AtRevision at) {
-        print.add(1).add(at.revision());
-      } else {
-        print.add(expect instanceof Expect.Absent ? 2 : 0);
+      switch (expect) {
+        case Expect.Anything _ -> print.add(0);
+        case Expect.AtRevision(long revision) -> print.add(1).add(revision);
+        case Expect.Absent _ -> print.add(2);
       }
       return addLeases(addLease(print, lease), guards).value();
     }

@@ -4,9 +4,14 @@ package dev.stele.server.core.command;
 import dev.stele.server.core.command.ClaimCommands.ClaimChanged;
 import dev.stele.server.core.command.ClaimCommands.ClaimOwned;
 import dev.stele.server.core.command.ClusterCommands.Compact;
+import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
+import dev.stele.server.core.command.ClusterCommands.FormCluster;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.command.Command.Deferred;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
+import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
 import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.command.MemberCommands.RegisterMember;
@@ -65,43 +70,38 @@ final class ResultCodec {
     BinaryWriter out =
         new BinaryWriter(result instanceof Put.Written written ? bytes(written) : 64);
     out.putByte(VERSION);
-    if (result instanceof Put.Written written) {
-      write(written, out);
-    } else if (result instanceof Delete.Deleted deleted) {
-      out.putByte(DELETED);
-      out.putVarint(deleted.revision());
-      out.putVarint(deleted.count());
-    } else if (result instanceof Compact.Compacted compacted) {
-      out.putByte(COMPACTED);
-      out.putVarint(compacted.floor());
-    } else if (result instanceof AcquireLease.Acquired acquired) {
-      out.putByte(ACQUIRED);
-      out.putVarint(acquired.token());
-    } else if (result instanceof HandOverLease.HandedOver handedOver) {
-      out.putByte(HANDED_OVER);
-      out.putVarint(handedOver.token());
-    } else if (result instanceof LeaseEnded ended) {
-      out.putByte(LEASE_ENDED);
-      out.putVarint(ended.revision());
-    } else if (result instanceof RegisterMember.Registered registered) {
-      out.putByte(REGISTERED);
-      out.putVarint(registered.token());
-      out.putVarint(registered.incarnation());
-    } else if (result instanceof UpdateMember.Updated updated) {
-      out.putByte(UPDATED);
-      out.putVarint(updated.revision());
-    } else if (result instanceof ClaimOwned owned) {
-      out.putByte(CLAIM_OWNED);
-      write(owned, out);
-    } else if (result instanceof ClaimChanged changed) {
-      out.putByte(CLAIM_CHANGED);
-      out.putVarint(changed.revision());
-    } else if (result instanceof Refusal refusal) {
-      out.putByte(REFUSAL);
-      write(refusal, out);
-    } else {
-      out.putByte(RAN);
-      write((Txn.Executed) result, out);
+    switch (result) {
+      case Put.Written written -> write(written, out);
+      case Delete.Deleted deleted -> write(DELETED, deleted.revision(), deleted.count(), out);
+      case Compact.Compacted compacted -> write(COMPACTED, compacted.floor(), out);
+      case AcquireLease.Acquired acquired -> write(ACQUIRED, acquired.token(), out);
+      case HandOverLease.HandedOver handedOver -> write(HANDED_OVER, handedOver.token(), out);
+      case LeaseEnded ended -> write(LEASE_ENDED, ended.revision(), out);
+      case RegisterMember.Registered registered ->
+          write(REGISTERED, registered.token(), registered.incarnation(), out);
+      case UpdateMember.Updated updated -> write(UPDATED, updated.revision(), out);
+      case ClaimOwned owned -> {
+        out.putByte(CLAIM_OWNED);
+        write(owned, out);
+      }
+      case ClaimChanged changed -> write(CLAIM_CHANGED, changed.revision(), out);
+      case Refusal refusal -> {
+        out.putByte(REFUSAL);
+        write(refusal, out);
+      }
+      case Txn.Executed executed -> {
+        out.putByte(RAN);
+        write(executed, out);
+      }
+      case FormCluster.Formed _,
+          IdempotentWrite.Answered _,
+          CheckpointLease.Checkpointed _,
+          ExpireSessions.Expired _,
+          RaiseFeatureLevel.Raised _,
+          EtcdOutcome _,
+          EtcdCompact.Marked _,
+          Deferred _ ->
+          throw new IllegalArgumentException("no client write has the result " + result);
     }
     return Bytes.wrap(out.finish());
   }
@@ -132,10 +132,11 @@ final class ResultCodec {
   }
 
   private static List<Fact> facts(Operation.Answer answer) {
-    if (answer instanceof Operation.Got got) {
-      return got.fact().stream().toList();
-    }
-    return answer instanceof Operation.Listed listed ? listed.page().facts() : List.of();
+    return switch (answer) {
+      case Operation.Got got -> got.fact().stream().toList();
+      case Operation.Listed listed -> listed.page().facts();
+      case Operation.PutDone _, Operation.DeleteDone _ -> List.of();
+    };
   }
 
   /** The flags for the optional fields that any of {@code facts} has. */
@@ -248,22 +249,29 @@ final class ResultCodec {
   }
 
   private static void write(Operation.Answer answer, BinaryWriter out) {
-    if (answer instanceof Operation.PutDone) {
-      out.putByte(PUT_DONE);
-    } else if (answer instanceof Operation.DeleteDone done) {
-      out.putByte(DELETE_DONE);
-      out.putVarint(done.count());
-    } else if (answer instanceof Operation.Got got) {
-      write(got, out);
-    } else {
-      FactPage page = ((Operation.Listed) answer).page();
-      int extras = extras(page.facts());
-      out.putByte(LISTED + extras);
-      out.putByte(page.more() ? 1 : 0);
-      out.putVarint(page.bytes());
-      out.putVarint(page.facts().size());
-      page.facts().forEach(fact -> write(fact, extras, out));
+    switch (answer) {
+      case Operation.PutDone _ -> out.putByte(PUT_DONE);
+      case Operation.DeleteDone(long count) -> write(DELETE_DONE, count, out);
+      case Operation.Got got -> write(got, out);
+      case Operation.Listed(FactPage page) -> {
+        int extras = extras(page.facts());
+        out.putByte(LISTED + extras);
+        out.putByte(page.more() ? 1 : 0);
+        out.putVarint(page.bytes());
+        out.putVarint(page.facts().size());
+        page.facts().forEach(fact -> write(fact, extras, out));
+      }
     }
+  }
+
+  private static void write(int tag, long number, BinaryWriter out) {
+    out.putByte(tag);
+    out.putVarint(number);
+  }
+
+  private static void write(int tag, long first, long second, BinaryWriter out) {
+    write(tag, first, out);
+    out.putVarint(second);
   }
 
   private static void write(Operation.Got got, BinaryWriter out) {

@@ -93,18 +93,17 @@ public record Txn(
   private static void requirePermissions(
       CommandRights rights, List<Operation> operations, String branch) {
     for (int i = 0; i < operations.size(); i++) {
-      Operation operation = operations.get(i);
       String field = branch + "[" + i + "].";
-      if (operation instanceof Operation.PutFact put) {
-        rights.key(Access.WRITE, put.key(), field + "put.key");
-        put.lease()
-            .ifPresent(lease -> rights.lease(Access.WRITE, lease.name(), field + "put.lease"));
-      } else if (operation instanceof Operation.DeleteFacts delete) {
-        rights.range(Access.WRITE, delete.range(), field + "delete");
-      } else if (operation instanceof Operation.GetFact get) {
-        rights.key(Access.READ, get.key(), field + "get");
-      } else {
-        rights.range(Access.READ, ((Operation.ListFacts) operation).range(), field + "list");
+      switch (operations.get(i)) {
+        case Operation.PutFact put -> {
+          rights.key(Access.WRITE, put.key(), field + "put.key");
+          put.lease()
+              .ifPresent(lease -> rights.lease(Access.WRITE, lease.name(), field + "put.lease"));
+        }
+        case Operation.DeleteFacts delete ->
+            rights.range(Access.WRITE, delete.range(), field + "delete");
+        case Operation.GetFact get -> rights.key(Access.READ, get.key(), field + "get");
+        case Operation.ListFacts list -> rights.range(Access.READ, list.range(), field + "list");
       }
     }
   }
@@ -121,14 +120,13 @@ public record Txn(
   private static List<Step> steps(List<Operation> branch, String name) {
     List<Step> steps = new ArrayList<>(branch.size());
     for (int i = 0; i < branch.size(); i++) {
-      Operation operation = branch.get(i);
       String field = name + "[" + i + "].";
-      if (operation instanceof Operation.PutFact put) {
-        steps.add(new PutStep(put.key(), put.body(), field + "put."));
-      } else if (operation instanceof Operation.DeleteFacts delete) {
-        steps.add(new DeleteStep(delete.range(), field + "delete.target"));
-      } else if (operation instanceof Operation.GetFact get) {
-        steps.add(new ReadStep(get.key().kind(), field + "get.key"));
+      switch (branch.get(i)) {
+        case Operation.PutFact put -> steps.add(new PutStep(put.key(), put.body(), field + "put."));
+        case Operation.DeleteFacts delete ->
+            steps.add(new DeleteStep(delete.range(), field + "delete.target"));
+        case Operation.GetFact get -> steps.add(new ReadStep(get.key().kind(), field + "get.key"));
+        case Operation.ListFacts _ -> {}
       }
     }
     return steps;
@@ -154,34 +152,28 @@ public record Txn(
           case GREATER -> 2;
           case LESS -> 3;
         });
-    Compare.Target target = compare.target();
-    if (target instanceof Compare.Exists exists) {
-      print.add(1).add(exists.exists());
-    } else if (target instanceof Compare.CreateRevision create) {
-      print.add(2).add(create.revision());
-    } else if (target instanceof Compare.ModRevision mod) {
-      print.add(3).add(mod.revision());
-    } else if (target instanceof Compare.Version version) {
-      print.add(4).add(version.version());
-    } else if (target instanceof Compare.Body body) {
-      print.add(5).add(body.body());
-    } else {
-      print.add(6).add(((Compare.LeaseToken) target).token());
+    switch (compare.target()) {
+      case Compare.Exists(boolean exists) -> print.add(1).add(exists);
+      case Compare.CreateRevision(long revision) -> print.add(2).add(revision);
+      case Compare.ModRevision(long revision) -> print.add(3).add(revision);
+      case Compare.Version(long version) -> print.add(4).add(version);
+      case Compare.Body(Bytes body) -> print.add(5).add(body);
+      case Compare.LeaseToken(long token) -> print.add(6).add(token);
     }
   }
 
   private static void addOperation(Fingerprint print, Operation operation) {
-    if (operation instanceof Operation.PutFact put) {
-      print.add(1).add(put.key().bytes()).add(put.body());
-      FactCommands.addLease(print, put.lease());
-    } else if (operation instanceof Operation.DeleteFacts delete) {
-      FactCommands.addRange(print.add(2), delete.range());
-    } else if (operation instanceof Operation.GetFact get) {
-      print.add(3).add(get.key().bytes());
-    } else {
-      Operation.ListFacts list = (Operation.ListFacts) operation;
-      FactCommands.addRange(print.add(4), list.range());
-      print.add(list.limit()).add(list.keysOnly());
+    switch (operation) {
+      case Operation.PutFact put -> {
+        print.add(1).add(put.key().bytes()).add(put.body());
+        FactCommands.addLease(print, put.lease());
+      }
+      case Operation.DeleteFacts delete -> FactCommands.addRange(print.add(2), delete.range());
+      case Operation.GetFact get -> print.add(3).add(get.key().bytes());
+      case Operation.ListFacts list -> {
+        FactCommands.addRange(print.add(4), list.range());
+        print.add(list.limit()).add(list.keysOnly());
+      }
     }
   }
 
@@ -191,11 +183,13 @@ public record Txn(
     List<Operation> branch = ran.succeeded() ? then : orElse;
     List<String> changes = new ArrayList<>(0);
     for (int i = 0; i < branch.size(); i++) {
-      if (branch.get(i) instanceof Operation.PutFact put) {
-        changes.addAll(FactCommands.auditedPut(put.key()));
-      } else if (branch.get(i) instanceof Operation.DeleteFacts delete) {
-        long count = ((Operation.DeleteDone) ran.answers().get(i)).count();
-        changes.addAll(FactCommands.auditedDelete(delete.range(), count));
+      switch (branch.get(i)) {
+        case Operation.PutFact put -> changes.addAll(FactCommands.auditedPut(put.key()));
+        case Operation.DeleteFacts delete -> {
+          long count = ((Operation.DeleteDone) ran.answers().get(i)).count();
+          changes.addAll(FactCommands.auditedDelete(delete.range(), count));
+        }
+        case Operation.GetFact _, Operation.ListFacts _ -> {}
       }
     }
     return changes;
@@ -243,11 +237,13 @@ public record Txn(
   private static long maxAnswerBytes(List<Operation> branch) {
     long bytes = 0;
     for (Operation operation : branch) {
-      if (operation instanceof Operation.GetFact get) {
-        bytes += get.weight() * (Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES);
-      } else if (operation instanceof Operation.ListFacts) {
-        bytes += Limits.TXN_MAX_REPLY_BYTES;
-      }
+      bytes +=
+          switch (operation) {
+            case Operation.GetFact get ->
+                get.weight() * (Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES);
+            case Operation.ListFacts _ -> Limits.TXN_MAX_REPLY_BYTES;
+            case Operation.PutFact _, Operation.DeleteFacts _ -> 0;
+          };
     }
     return bytes;
   }
@@ -280,20 +276,20 @@ public record Txn(
 
     Optional<Refusal> run(Operation operation) {
       String field = name + "[" + answers.size() + "].";
-      if (operation instanceof Operation.PutFact put) {
-        answers.add(new Operation.PutDone());
-        return changeSet.put(put.key(), put.body(), put.lease(), field + "put.");
-      }
-      if (operation instanceof Operation.DeleteFacts delete) {
-        return delete(delete, field + "delete.target");
-      }
-      if (operation instanceof Operation.GetFact get) {
-        Operation.Got got = new Operation.Got(changeSet.view().fact(get.key()));
-        answers.add(got);
-        changeSet.loaded(sizeBytes(got.fact()));
-        return reply(sizeBytes(got.fact()), field + "get");
-      }
-      return list((Operation.ListFacts) operation, field + "list");
+      return switch (operation) {
+        case Operation.PutFact put -> {
+          answers.add(new Operation.PutDone());
+          yield changeSet.put(put.key(), put.body(), put.lease(), field + "put.");
+        }
+        case Operation.DeleteFacts delete -> delete(delete, field + "delete.target");
+        case Operation.GetFact get -> {
+          Operation.Got got = new Operation.Got(changeSet.view().fact(get.key()));
+          answers.add(got);
+          changeSet.loaded(sizeBytes(got.fact()));
+          yield reply(sizeBytes(got.fact()), field + "get");
+        }
+        case Operation.ListFacts list -> list(list, field + "list");
+      };
     }
 
     private Optional<Refusal> list(Operation.ListFacts list, String field) {

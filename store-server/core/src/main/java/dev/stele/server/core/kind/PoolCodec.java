@@ -34,21 +34,24 @@ public final class PoolCodec {
   }
 
   private static void encode(PoolRange range, BinaryWriter out) {
-    if (range instanceof NumberRange numbers) {
-      out.putByte(NUMBERS);
-      out.putVarint(numbers.first());
-      out.putVarint(numbers.last());
-    } else if (range instanceof AddressRange addresses) {
-      out.putByte(ADDRESSES);
-      out.putVarint(addresses.first());
-      out.putVarint(addresses.last());
-    } else if (range instanceof SubnetRange subnets) {
-      out.putByte(SUBNETS);
-      out.putVarint(subnets.network());
-      out.putByte(subnets.networkLength());
-      out.putByte(subnets.prefixLength());
-    } else {
-      out.putByte(LISTED);
+    switch (range) {
+      case NumberRange numbers -> {
+        out.putByte(NUMBERS);
+        out.putVarint(numbers.first());
+        out.putVarint(numbers.last());
+      }
+      case AddressRange addresses -> {
+        out.putByte(ADDRESSES);
+        out.putVarint(addresses.first());
+        out.putVarint(addresses.last());
+      }
+      case SubnetRange subnets -> {
+        out.putByte(SUBNETS);
+        out.putVarint(subnets.network());
+        out.putByte(subnets.networkLength());
+        out.putByte(subnets.prefixLength());
+      }
+      case ListedItems _ -> out.putByte(LISTED);
     }
   }
 

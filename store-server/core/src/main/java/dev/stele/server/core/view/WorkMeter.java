@@ -52,11 +52,11 @@ public final class WorkMeter {
   }
 
   void visited(Row row) {
-    if (row instanceof Fact.FactHead head) {
-      visited(head.sizeBytes());
-      return;
+    switch (row) {
+      case Fact.FactHead head -> visited(head.sizeBytes());
+      case Fact fact -> visited(fact.sizeBytes());
+      case Row.Tombstone tombstone -> visited(tombstone.key().bytes().length());
     }
-    visited(row instanceof Fact fact ? fact.sizeBytes() : row.key().bytes().length());
   }
 
   /** Charges one row, or one lookup that found none. */
