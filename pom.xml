@@ -119,12 +119,10 @@
     <htm.version>3.1.1</htm.version>
     <slf4j.version>2.0.20</slf4j.version>
     <logback.version>1.6.10</logback.version>
-    <!-- 9.x is built on Jackson 3. -->
-    <logstash-logback-encoder.version>8.1</logstash-logback-encoder.version>
-    <jackson.version>2.23.1</jackson.version>
+    <logstash-logback-encoder.version>9.0</logstash-logback-encoder.version>
+    <jackson.version>3.3.1</jackson.version>
     <snakeyaml.version>2.7</snakeyaml.version>
-    <!-- 3.x is built on Jackson 3. -->
-    <json-schema-validator.version>2.0.8</json-schema-validator.version>
+    <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <re2j.version>1.9</re2j.version>
     <bucket4j.version>8.24.0</bucket4j.version>
     <nimbus-jose-jwt.version>10.11.2</nimbus-jose-jwt.version>
@@ -169,8 +167,7 @@
     <byteman.version>4.0.27</byteman.version>
     <japicmp.version>1.1.0</japicmp.version>
     <jmh.version>1.37</jmh.version>
-    <!-- 8.x is built on Jackson 3. -->
-    <kubernetes-model.version>7.9.1</kubernetes-model.version>
+    <kubernetes-model.version>8.0.0</kubernetes-model.version>
     <!-- Later ones do not resolve. -->
     <openapi-generator.version>7.27.0</openapi-generator.version>
     <selenium.version>4.55.0</selenium.version>
@@ -178,7 +175,7 @@
     <micrometer-tracing.version>1.8.1</micrometer-tracing.version>
     <s3mock.version>5.2.0</s3mock.version>
     <!-- What applications have beside the client. -->
-    <jackson-3.version>3.3.1</jackson-3.version>
+    <jackson-2.version>2.23.1</jackson-2.version>
     <junit-6.version>6.1.3</junit-6.version>
     <older-junit.version>5.8.2</older-junit.version>
     <older-jackson.version>2.15.0</older-jackson.version>
@@ -301,9 +298,17 @@
         <scope>import</scope>
       </dependency>
       <dependency>
-        <groupId>com.fasterxml.jackson</groupId>
+        <groupId>tools.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
         <version>${jackson.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- Only for tests and their libraries. -->
+      <dependency>
+        <groupId>com.fasterxml.jackson</groupId>
+        <artifactId>jackson-bom</artifactId>
+        <version>${jackson-2.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -470,7 +475,7 @@
         <exclusions>
           <!-- For schemas in YAML; ours are JSON. -->
           <exclusion>
-            <groupId>com.fasterxml.jackson.dataformat</groupId>
+            <groupId>tools.jackson.dataformat</groupId>
             <artifactId>jackson-dataformat-yaml</artifactId>
           </exclusion>
         </exclusions>

@@ -93,7 +93,6 @@
     <dependency>
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>${jackson-3.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -31,7 +31,7 @@
     </dependency>
     <!-- For Kinds.json with a class. -->
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
 

@@ -194,6 +194,10 @@
                   <shadedPattern>${inside}.org.yaml</shadedPattern>
                 </relocation>
                 <relocation>
+                  <pattern>tools.jackson</pattern>
+                  <shadedPattern>${inside}.tools.jackson</shadedPattern>
+                </relocation>
+                <relocation>
                   <!-- The first match wins. An exclusion below would be a slow glob match for most names in every class. -->
                   <pattern>org.apache.ratis.thirdparty</pattern>
                   <shadedPattern>org.apache.ratis.thirdparty</shadedPattern>

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Table;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** A command of {@code stele}. {@link CommandRunner} gives it its terminal before it runs. */
 public abstract class CliCommand implements Callable<Integer> {

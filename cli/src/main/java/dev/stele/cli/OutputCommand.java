@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.OutputOption;
 import java.util.List;
 import picocli.CommandLine.Mixin;
+import tools.jackson.databind.JsonNode;
 
 /** A command that prints its result as text, or as JSON with {@code -o json}. */
 public abstract class OutputCommand extends CliCommand {

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
@@ -30,6 +29,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A node that lacks more than the log has copies another node's state, and one of the two is killed
@@ -195,7 +195,7 @@ public final class CopyKillIT {
             "-o",
             "json");
     for (JsonNode each : status.json().get("nodes")) {
-      if (each.get("id").asText().equals(node.id())) {
+      if (each.get("id").asString().equals(node.id())) {
         return each.get("applied").asLong();
       }
     }

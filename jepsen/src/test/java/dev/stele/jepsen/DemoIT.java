@@ -4,7 +4,6 @@ package dev.stele.jepsen;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.jepsen.cluster.Launcher;
 import dev.stele.jepsen.cluster.Launcher.Finished;
 import dev.stele.jepsen.cluster.Launcher.Running;
@@ -23,6 +22,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.ObjectMapper;
 
 /** {@code stele demo} keeps what it promises, and leaves nothing behind, however it ends. */
 @Tag("integration")
@@ -76,7 +76,7 @@ final class DemoIT {
       assertThat(link.find()).as(Files.readString(demo.errors())).isTrue();
       String session =
           post(link.group(1) + "/ui/session", "none", "{\"code\":\"" + link.group(2) + "\"}");
-      String secret = new ObjectMapper().readTree(session).get("secret").asText();
+      String secret = new ObjectMapper().readTree(session).get("secret").asString();
       List<String> missing =
           new ArrayList<>(
               List.of(

@@ -156,7 +156,7 @@ final class DoctorIT {
 
     /** Between the followers, where no alert and no status shows it. */
     private void cutLink() throws IOException {
-      String leader = stele("cluster", "status", "-o", "json").json().get("leader").asText();
+      String leader = stele("cluster", "status", "-o", "json").json().get("leader").asString();
       List<ServerNode> followers =
           cluster.nodes().stream().filter(node -> !node.id().equals(leader)).toList();
       cluster.network().cut(followers.get(0).number(), followers.get(1).number());

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.jepsen.cluster.Launcher;
 import dev.stele.jepsen.cluster.Launcher.Finished;
 import java.io.IOException;
@@ -22,6 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** {@code stele jepsen run} as users call it. */
 @Tag("long")
@@ -51,7 +51,8 @@ final class FaultRunIT {
     assertThat(cell.get("strikes")).as("%s", run).isNotEmpty();
     assertThat(cell.get("workloads"))
         .hasSize(2)
-        .allSatisfy(evaluated -> assertThat(evaluated.get("verdict").asText()).isEqualTo("VALID"));
+        .allSatisfy(
+            evaluated -> assertThat(evaluated.get("verdict").asString()).isEqualTo("VALID"));
     assertThat(out.resolve("report.html"))
         .content()
         .contains("heap 256m")

@@ -3,7 +3,6 @@ package dev.stele.jepsen;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;
@@ -13,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 final class JepsenCheckCommandTest {
   private static final Path HISTORIES =
@@ -59,12 +59,13 @@ final class JepsenCheckCommandTest {
     Result result =
         cli.run("jepsen", "check", "-o", "json", "register-stale-read.jsonl", "set-unread.jsonl");
     JsonNode files = Json.read(result.out()).get("files");
-    assertThat(files.get(0).get("verdict").asText()).isEqualTo("anomalies");
-    assertThat(files.get(0).at("/judges/register/anomalies/0/name").asText())
+    assertThat(files.get(0).get("verdict").asString()).isEqualTo("anomalies");
+    assertThat(files.get(0).at("/judges/register/anomalies/0/name").asString())
         .isEqualTo("not linearizable");
     assertThat(files.get(0).at("/judges/register/anomalies/0/evidence")).hasSize(3);
-    assertThat(files.get(0).at("/judges/revision/verdict").asText()).isEqualTo("valid");
-    assertThat(files.get(1).at("/judges/set/reason").asText()).contains("covered by no later read");
+    assertThat(files.get(0).at("/judges/revision/verdict").asString()).isEqualTo("valid");
+    assertThat(files.get(1).at("/judges/set/reason").asString())
+        .contains("covered by no later read");
   }
 
   @Test

@@ -4,8 +4,6 @@ package dev.stele.jepsen;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.jepsen.cluster.Launcher;
 import dev.stele.jepsen.cluster.Launcher.Finished;
 import dev.stele.jepsen.cluster.Launcher.Running;
@@ -25,6 +23,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Members that are real processes (G5, G6, G11): what is left in the store when one is killed, when
@@ -119,9 +120,9 @@ final class MemberKillIT {
         .atMost(LONG)
         .until(() -> !read(running.output()).isEmpty() || !running.process().isAlive());
     try {
-      return JSON.readTree(read(running.output()));
-    } catch (IOException e) {
-      throw new UncheckedIOException(read(running.errors()), e);
+      return JSON.readTree(read(running.output()).lines().findFirst().orElse(""));
+    } catch (JacksonException e) {
+      throw new IllegalStateException(read(running.errors()), e);
     }
   }
 
@@ -136,7 +137,7 @@ final class MemberKillIT {
   private static String claimed(String pool, String name, long token) {
     return stele("claim", "next", pool + "/" + name, "--lease", "member/" + name + ":" + token)
         .get("key")
-        .asText();
+        .asString();
   }
 
   @Test
@@ -173,7 +174,7 @@ final class MemberKillIT {
     definePools("node8");
     Life former = live("node8", LONG_TTL, "--endpoint", "admin=127.0.0.1:8081");
     former.kill();
-    assertThat(newest("endpoint/admin/node8").get("type").asText()).isEqualTo("PUT");
+    assertThat(newest("endpoint/admin/node8").get("type").asString()).isEqualTo("PUT");
 
     Life next = live("node8", LONG_TTL);
     try {
@@ -217,7 +218,7 @@ final class MemberKillIT {
     String lease = "member/" + next.name();
     boolean own = false;
     for (JsonNode fact : stele("list").get("facts")) {
-      if (fact.at("/lease/name").asText().equals(lease)) {
+      if (fact.at("/lease/name").asString().equals(lease)) {
         own = true;
         assertThat(fact.at("/lease/token").asLong()).as("%s", fact).isEqualTo(next.token());
         assertThat(fact.at("/body/incarnation").asLong(next.incarnation()))
@@ -241,7 +242,7 @@ final class MemberKillIT {
   /** The revision at which {@code key} was deleted. */
   private static long gone(String key) {
     JsonNode newest = newest(key);
-    assertThat(newest.get("type").asText()).as("%s: %s", key, newest).isEqualTo("DELETE");
+    assertThat(newest.get("type").asString()).as("%s: %s", key, newest).isEqualTo("DELETE");
     return newest.get("revision").asLong();
   }
 
@@ -251,7 +252,7 @@ final class MemberKillIT {
     JsonNode owned = null;
     // Newest first: the last change before a later one found it owned.
     for (JsonNode change : stele("history", key).get("changes")) {
-      if (change.at("/fact/body/state").asText("IDLE").equals(state)) {
+      if (change.at("/fact/body/state").asString("IDLE").equals(state)) {
         assertThat(change.at("/fact/lease").isMissingNode()).as("%s", change).isTrue();
         return change.get("revision").asLong();
       }

@@ -4,7 +4,6 @@ package dev.stele.jepsen;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
 import dev.stele.client.ListOptions;
@@ -32,6 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * All disks of a cluster are lost, and it is restored from a backup by the commands of the
@@ -173,7 +173,7 @@ final class RestoreIT {
       assertThat(restored.exitCode()).as("%s", restored).isZero();
       assertThat(restored.json().get("facts").asInt()).isEqualTo(facts);
       assertThat(restored.json().get("floor").asLong()).isEqualTo(FLOOR);
-      hashes.add(restored.json().get("hash").asText());
+      hashes.add(restored.json().get("hash").asString());
     }
     assertThat(hashes).hasSize(3).containsOnly(hashes.get(0));
   }

@@ -3,7 +3,6 @@ package dev.stele.jepsen;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.jepsen.cluster.Launcher;
 import dev.stele.jepsen.cluster.Launcher.Finished;
 import dev.stele.jepsen.cluster.Launcher.Running;
@@ -18,6 +17,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** Nodes with different locales have the same state, and refuse the same requests. */
 @Tag("long")

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.Json;
 import java.io.IOException;
 import java.net.URI;
@@ -30,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** The guide for other languages and its three programs, against the processes of a dev cluster. */
 @Tag("integration")
@@ -133,7 +133,7 @@ final class OtherLanguagesIT {
     awaitAnswer("facts/get", "{'key':'desired/prod/web'}");
     return await()
             .until(
-                () -> awaitAnswer("cluster/hello", "{}").at("/header/leader").asText(),
+                () -> awaitAnswer("cluster/hello", "{}").at("/header/leader").asString(),
                 id -> !id.isEmpty())
             .charAt(1)
         - '0';

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.compare.Grid;
 import dev.stele.bench.compare.OutOption;
 import dev.stele.bench.load.Ranges;
@@ -21,6 +20,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele bench growth}. */
 @Command(

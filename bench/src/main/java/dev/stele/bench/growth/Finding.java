@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.compare.CsvText;
 import dev.stele.bench.compare.Grid;
 import dev.stele.bench.compare.Measured;
@@ -11,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * One result, or why there is none.

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.json;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import dev.stele.proto.v1.ConfigDocument;
 import dev.stele.proto.v1.FactsGrpc.FactsBlockingStub;
@@ -18,6 +15,10 @@ import java.net.Proxy;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A blocking client of one node, on its protocol's stock library and one kept connection. Each call
@@ -75,7 +76,7 @@ interface Caller {
       http.setRequestProperty("Content-Type", "application/json");
       http.setDoOutput(true);
       try (OutputStream out = http.getOutputStream()) {
-        MAPPER.writeValue(out, request);
+        out.write(MAPPER.writeValueAsBytes(request));
       }
       read(http);
     }
@@ -83,10 +84,10 @@ interface Caller {
     @Override
     public Read get() throws IOException {
       JsonNode response = read(open("/v1/facts/get?key=" + KEY));
-      byte[] document = response.at("/fact/body/document").binaryValue();
+      JsonNode document = response.at("/fact/body/document");
       return new Read(
-          document == null ? ByteString.EMPTY : ByteString.copyFrom(document),
-          response.at("/header/member").asText());
+          document.isString() ? ByteString.copyFrom(document.binaryValue()) : ByteString.EMPTY,
+          response.at("/header/member").asString(""));
     }
 
     private HttpURLConnection open(String path) throws IOException {
@@ -105,6 +106,8 @@ interface Caller {
               "HTTP " + status + " " + new String(body, StandardCharsets.UTF_8).strip());
         }
         return MAPPER.readTree(body);
+      } catch (JacksonException e) {
+        throw new IOException("the response is not JSON: " + e.getOriginalMessage(), e);
       }
     }
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.large;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.compare.OutOption;
 import dev.stele.bench.load.Ranges;
 import dev.stele.bench.system.Folders;
@@ -25,6 +24,7 @@ import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele bench large}. */
 @Command(

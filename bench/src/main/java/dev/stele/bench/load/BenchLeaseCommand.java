@@ -5,8 +5,6 @@ import static dev.stele.bench.load.ReportLines.line;
 import static dev.stele.bench.load.ReportLines.rounded;
 import static dev.stele.bench.load.ReportLines.spread;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.load.LeaseRuns.HoldRun;
 import dev.stele.bench.load.LeaseRuns.HoldRun.HoldOptions;
 import dev.stele.bench.load.LeaseRuns.HoldRun.HoldReport;
@@ -18,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele bench lease}. */
 @Command(

@@ -5,7 +5,6 @@ import static dev.stele.bench.load.ReportLines.line;
 import static dev.stele.bench.load.ReportLines.rounded;
 import static dev.stele.bench.load.ReportLines.spread;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.load.MemberRun.MemberOptions;
 import dev.stele.bench.load.MemberRun.MemberRunReport;
 import dev.stele.cli.output.Json;
@@ -13,6 +12,7 @@ import java.time.Duration;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele bench member}. */
 @Command(

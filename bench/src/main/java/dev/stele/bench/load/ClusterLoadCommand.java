@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.OutputCommand;
@@ -12,6 +11,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
 import picocli.CommandLine.Mixin;
+import tools.jackson.databind.JsonNode;
 
 /** A command that puts a running cluster under load. */
 abstract class ClusterLoadCommand extends OutputCommand {

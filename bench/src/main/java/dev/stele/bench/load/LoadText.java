@@ -5,12 +5,12 @@ import static dev.stele.bench.load.ReportLines.line;
 import static dev.stele.bench.load.ReportLines.millis;
 import static dev.stele.bench.load.ReportLines.rounded;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.load.LoadReport.Latency;
 import dev.stele.bench.load.LoadReport.Verification;
 import dev.stele.cli.output.Json;
 import java.util.Locale;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The report of a load run, as a table and as JSON. */
 public final class LoadText {

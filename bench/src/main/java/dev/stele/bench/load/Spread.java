@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.output.Json;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Percentiles of durations in microseconds; all 0 if there were none. */
 public record Spread(long p50Micros, long p99Micros, long maxMicros) {

@@ -3,7 +3,6 @@ package dev.stele.bench.compare;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.bench.BenchCommand;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
@@ -18,6 +17,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 final class BenchCompareCommandTest {
   @TempDir private Path folder;
@@ -65,9 +65,9 @@ final class BenchCompareCommandTest {
     Result result = compare("-o", "json");
     assertThat(result.code()).isEqualTo(3);
     JsonNode document = Json.read(result.out());
-    assertThat(document.get("contenders").get(1).get("missing").asText())
+    assertThat(document.get("contenders").get(1).get("missing").asString())
         .startsWith("no etcd on the PATH");
-    assertThat(document.get("directory").asText())
+    assertThat(document.get("directory").asString())
         .startsWith(folder.resolve("bench-results") + File.separator);
   }
 

@@ -3,7 +3,6 @@ package dev.stele.bench.compare;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.bench.load.Spread;
 import dev.stele.bench.system.EtcdServers;
 import dev.stele.bench.system.Servers;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
 
 final class ReportTest {
   private static final Servers SERVERS = new EtcdServers(Path.of("/bin/true"));
@@ -144,8 +144,7 @@ final class ReportTest {
     JsonNode json =
         new Report(results(Row.PUT_512, "40 50 60", "90 100 110"), "").json(Path.of("/here"));
 
-    assertThat(json.fieldNames())
-        .toIterable()
+    assertThat(json.propertyNames())
         .containsExactly(
             "rounds",
             "cut",
@@ -165,7 +164,7 @@ final class ReportTest {
             "{\"row\":\"put-512\",\"of\":\"stele\",\"peer\":\"etcd\",\"ratio\":0.5,\"verdict\":\"behind\","
                 + "\"must\":2.5,\"aim\":4.0,\"mark\":\"short\","
                 + "\"p99Ratio\":1.0,\"p99Mark\":\"reached\",\"p99Verdict\":\"within noise\"}");
-    assertThat(json.at("/shortfalls/0").asText())
+    assertThat(json.at("/shortfalls/0").asString())
         .isEqualTo("put, 512 clients, stele: 0.50× of etcd's, must be at least 2.5×");
   }
 }

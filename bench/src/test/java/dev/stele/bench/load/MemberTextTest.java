@@ -3,13 +3,13 @@ package dev.stele.bench.load;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.load.BenchMemberCommand.MemberText;
 import dev.stele.bench.load.MemberRun.MemberOptions;
 import dev.stele.bench.load.MemberRun.MemberRunReport;
 import java.time.Duration;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.node.ObjectNode;
 
 final class MemberTextTest {
   private static MemberRunReport report(long entries) {
@@ -48,7 +48,7 @@ final class MemberTextTest {
   @Test
   void jsonOutputHasTheSameResults() {
     ObjectNode document = MemberText.json(report(7));
-    assertThat(document.get("operation").asText()).isEqualTo("member");
+    assertThat(document.get("operation").asString()).isEqualTo("member");
     assertThat(document.get("reportsPerSecond").asDouble()).isEqualTo(10_000);
     assertThat(document.get("outcomes").get("written").asLong()).isEqualTo(1_000);
     assertThat(document.get("logEntries").asLong()).isEqualTo(7);

@@ -3,10 +3,6 @@ package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.introspect.Annotated;
-import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvVar;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -31,6 +27,12 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.yaml.snakeyaml.Yaml;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.cfg.MapperConfig;
+import tools.jackson.databind.introspect.Annotated;
+import tools.jackson.databind.introspect.JacksonAnnotationIntrospector;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The manifests for Kubernetes, held against its own types, and their variables against ours. */
 @ParameterizedClass
@@ -59,15 +61,16 @@ final class ManifestsTest {
 
   /** Refuses fields that a type does not have; the types themselves would keep them aside. */
   private final ObjectMapper strict =
-      new ObjectMapper()
-          .setAnnotationIntrospector(
+      JsonMapper.builder()
+          .annotationIntrospector(
               new JacksonAnnotationIntrospector() {
                 @Override
-                public Boolean hasAnySetter(Annotated member) {
+                public Boolean hasAnySetter(MapperConfig<?> config, Annotated member) {
                   return false;
                 }
               })
-          .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+          .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+          .build();
 
   private final Map<String, HasMetadata> objects = new HashMap<>();
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.dev;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ClientFiles;
 import dev.stele.cli.Require;
@@ -24,6 +21,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * The layout of a local cluster. Stored in its data directory, so that a restart finds the same
@@ -97,11 +97,11 @@ public record DevPlan(
               data,
               saved.path("nodes").asInt(),
               saved.path("port").asInt(),
-              saved.path("name").asText(),
-              saved.path("secret").asText(),
+              saved.path("name").asString(""),
+              saved.path("secret").asString(""),
               saved.path("secure").asBoolean(),
               saved.path("relays").asInt()));
-    } catch (JsonProcessingException | CliException damaged) {
+    } catch (JacksonException | CliException damaged) {
       throw CliException.badInput(
           "--data", file + " is damaged; use --fresh to start over: " + damaged.getMessage());
     }
@@ -304,7 +304,7 @@ public record DevPlan(
 
     /** A JSON string is a YAML string, whatever is in it. */
     private static String quoted(String text) {
-      return TextNode.valueOf(text).toString();
+      return StringNode.valueOf(text).toString();
     }
   }
 }

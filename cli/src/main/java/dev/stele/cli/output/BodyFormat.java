@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.output;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -32,6 +29,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * Converts bodies to and from their human-readable form. A body of a built-in kind is a Protobuf
@@ -95,7 +95,7 @@ public final class BodyFormat {
       Message.Builder message = type.newBuilderForType();
       JsonFormat.parser().merge(json, message);
       return bytes(message.build());
-    } catch (JsonProcessingException notJson) {
+    } catch (JacksonException notJson) {
       throw new BadBodyException(Json.problem(notJson));
     } catch (InvalidProtocolBufferException wrongType) {
       throw new BadBodyException(
@@ -143,7 +143,7 @@ public final class BodyFormat {
   public static JsonNode decode(String kind, byte[] body) {
     try {
       if (kind.equals(PERMISSIONS)) {
-        return TextNode.valueOf(text(body));
+        return StringNode.valueOf(text(body));
       }
       JsonNode message = MessageJson.of(kind, body);
       return message != null ? message : asJson(body);
@@ -182,7 +182,7 @@ public final class BodyFormat {
     try {
       JsonNode node = Json.read(text(body));
       return node.isMissingNode() ? base64(body) : node;
-    } catch (CharacterCodingException | JsonProcessingException notJson) {
+    } catch (CharacterCodingException | JacksonException notJson) {
       return base64(body);
     }
   }

@@ -1,37 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.output;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParseException;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.PrettyPrinter;
-import com.fasterxml.jackson.core.util.DefaultIndenter;
-import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
-import com.fasterxml.jackson.core.util.Separators;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.BaseJsonNode;
-import com.fasterxml.jackson.databind.node.BigIntegerNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.LongNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.client.LeaseRef;
-import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
-import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.util.Collection;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.PrettyPrinter;
+import tools.jackson.core.StreamWriteConstraints;
+import tools.jackson.core.exc.StreamReadException;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.util.DefaultIndenter;
+import tools.jackson.core.util.DefaultPrettyPrinter;
+import tools.jackson.core.util.Separators;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.BaseJsonNode;
+import tools.jackson.databind.node.BigIntegerNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.LongNode;
+import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Reads and writes the JSON of the command line. Fields keep the order in which they were set. */
 public final class Json {
-  private static final JsonFactory FACTORY = new JsonFactory();
+  private static final JsonFactory FACTORY =
+      JsonFactory.builder()
+          .streamWriteConstraints(
+              StreamWriteConstraints.builder().maxNestingDepth(JsonTrees.MAX_DEPTH).build())
+          .build();
 
   private Json() {}
 
@@ -50,21 +54,17 @@ public final class Json {
   /**
    * Parses one document.
    *
-   * @throws JsonProcessingException unless the text is exactly one document; {@link #problem} gives
-   *     a short description
+   * @throws JacksonException unless the text is exactly one document; {@link #problem} gives a
+   *     short description
    */
-  public static JsonNode read(String text) throws JsonProcessingException {
+  public static JsonNode read(String text) {
     try (JsonParser parser = JsonTrees.parser(new StringReader(text))) {
       JsonNode document =
           parser.nextToken() == null ? MissingNode.getInstance() : JsonTrees.read(parser);
       if (parser.nextToken() != null) {
-        throw new JsonParseException(parser, "Trailing token after the document");
+        throw new StreamReadException(parser, "Trailing token after the document");
       }
       return document;
-    } catch (JsonProcessingException notJson) {
-      throw notJson;
-    } catch (IOException impossible) {
-      throw new UncheckedIOException(impossible);
     }
   }
 
@@ -76,7 +76,7 @@ public final class Json {
   /** Indented, with a line end. */
   public static String pretty(JsonNode node) {
     Separators separators =
-        Separators.createDefaultInstance().withObjectFieldValueSpacing(Separators.Spacing.AFTER);
+        Separators.createDefaultInstance().withObjectNameValueSpacing(Separators.Spacing.AFTER);
     DefaultIndenter lines = new DefaultIndenter("  ", "\n");
     return text(
             node,
@@ -86,10 +86,15 @@ public final class Json {
 
   private static String text(JsonNode node, @Nullable PrettyPrinter layout) {
     StringWriter text = new StringWriter();
-    try (JsonGenerator generator = FACTORY.createGenerator(text)) {
-      write(node, generator.setPrettyPrinter(layout));
-    } catch (IOException impossible) {
-      throw new UncheckedIOException(impossible);
+    ObjectWriteContext context =
+        new ObjectWriteContext.Base() {
+          @Override
+          public @Nullable PrettyPrinter getPrettyPrinter() {
+            return layout;
+          }
+        };
+    try (JsonGenerator generator = FACTORY.createGenerator(context, text)) {
+      write(node, generator);
     }
     return escapeLoneSurrogates(text.toString());
   }
@@ -109,11 +114,11 @@ public final class Json {
   }
 
   /** Equivalent to the node's {@code toString}, which would load Jackson's whole mapper first. */
-  private static void write(JsonNode node, JsonGenerator to) throws IOException {
+  private static void write(JsonNode node, JsonGenerator to) {
     if (node instanceof ObjectNode object) {
       to.writeStartObject();
       for (Map.Entry<String, JsonNode> field : object.properties()) {
-        to.writeFieldName(field.getKey());
+        to.writeName(field.getKey());
         write(field.getValue(), to);
       }
       to.writeEndObject();
@@ -126,14 +131,14 @@ public final class Json {
     } else if (node.isNull()) {
       to.writeNull();
     } else if (node instanceof JsonTrees.Spelled) {
-      to.writeNumber(node.asText());
+      to.writeNumber(node.asString(""));
     } else {
       ((BaseJsonNode) node).serialize(to, null);
     }
   }
 
   /** What is wrong and where, on one line. */
-  public static String problem(JsonProcessingException problem) {
+  public static String problem(JacksonException problem) {
     var place = problem.getLocation();
     String where =
         place == null ? "" : " at line " + place.getLineNr() + ", column " + place.getColumnNr();

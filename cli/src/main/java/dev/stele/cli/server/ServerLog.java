@@ -11,11 +11,8 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.encoder.Encoder;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.spi.ContextAwareBase;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.server.boot.config.LogFormat;
 import dev.stele.server.boot.config.StoreConfig;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,6 +23,8 @@ import net.logstash.logback.encoder.LogstashEncoder;
 import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
 import org.slf4j.event.KeyValuePair;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * A node's log on standard error: one line per event, with fields as {@code key=value} or as JSON.
@@ -162,21 +161,21 @@ final class ServerLog {
 
       private static String text(Object value) {
         String text = String.valueOf(value);
-        return text.matches("[^\\s\"=\\p{Cntrl}]+") ? text : TextNode.valueOf(text).toString();
+        return text.matches("[^\\s\"=\\p{Cntrl}]+") ? text : StringNode.valueOf(text).toString();
       }
     }
 
     /** Fields of the event's JSON object; numbers and booleans keep their types. */
     static final class AsJson extends AbstractJsonProvider<ILoggingEvent> {
       @Override
-      public void writeTo(JsonGenerator generator, ILoggingEvent event) throws IOException {
+      public void writeTo(JsonGenerator generator, ILoggingEvent event) {
         for (Map.Entry<String, Object> field : of(event).entrySet()) {
           if (field.getValue() instanceof Long || field.getValue() instanceof Integer) {
-            generator.writeNumberField(field.getKey(), ((Number) field.getValue()).longValue());
+            generator.writeNumberProperty(field.getKey(), ((Number) field.getValue()).longValue());
           } else if (field.getValue() instanceof Boolean truth) {
-            generator.writeBooleanField(field.getKey(), truth);
+            generator.writeBooleanProperty(field.getKey(), truth);
           } else {
-            generator.writeStringField(field.getKey(), String.valueOf(field.getValue()));
+            generator.writeStringProperty(field.getKey(), String.valueOf(field.getValue()));
           }
         }
       }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.suggest;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.cli.Aliases;
 import dev.stele.cli.CommandRunner;
 import dev.stele.cli.Suggester.Suggestion;
@@ -22,6 +19,9 @@ import java.util.regex.Pattern;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /** Corrects a command line. It suggests only what Stele's own parser accepts. */
 public final class Suggestions {
@@ -167,7 +167,7 @@ public final class Suggestions {
   private static Optional<Suggestion> withQuotes(Invocation line) {
     List<String> words = line.words();
     if (words.size() == 3 && !JSON_OR_INPUT.matcher(words.get(2)).matches()) {
-      words.set(2, Json.write(TextNode.valueOf(words.get(2))));
+      words.set(2, Json.write(StringNode.valueOf(words.get(2))));
       return Optional.of(new Suggestion(line(line.arguments()), "In JSON, a text needs quotes."));
     }
     return Optional.empty();
@@ -184,10 +184,10 @@ public final class Suggestions {
       return Optional.empty();
     }
     JsonNode policy = read(line, "get", "kind/" + kind);
-    if (policy.path("reason").asText().equals(Reason.NOT_FOUND.name())) {
+    if (policy.path("reason").asString("").equals(Reason.NOT_FOUND.name())) {
       return Optional.of(withDeclaration(line));
     }
-    return policy.at("/body/bodyType").asText().endsWith("JSON")
+    return policy.at("/body/bodyType").asString("").endsWith("JSON")
         ? withQuotes(line)
         : Optional.empty();
   }
@@ -208,12 +208,12 @@ public final class Suggestions {
     }
     String id = flag.map(it -> it.substring("--lease=".length())).orElseGet(() -> words.get(2));
     for (JsonNode lease : read(line, "lease", "list", "--limit=10000").path("leases")) {
-      String name = lease.path("name").asText();
-      String token = lease.path("token").asText();
+      String name = lease.path("name").asString("");
+      String token = lease.path("token").asString("");
       if (!List.of(name, token).contains(id) && !name.equals("anonymous/" + id)) {
         continue;
       }
-      notes.add("The lease's holder is " + lease.path("holder").asText() + ".");
+      notes.add("The lease's holder is " + lease.path("holder").asString("") + ".");
       if (flag.isPresent()) {
         line.flags().set(line.flags().indexOf(flag.get()), "--lease=" + name + ":" + token);
       } else {
@@ -232,7 +232,7 @@ public final class Suggestions {
     command.add("--output=json");
     try {
       return Json.read(reads.apply(command.toArray(String[]::new)));
-    } catch (JsonProcessingException withWarnings) {
+    } catch (JacksonException withWarnings) {
       return Json.object();
     }
   }

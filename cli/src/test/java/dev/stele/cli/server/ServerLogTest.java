@@ -3,7 +3,6 @@ package dev.stele.cli.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.Json;
 import dev.stele.server.boot.config.LogFormat;
 import dev.stele.server.boot.config.LogLevel;
@@ -14,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 @Isolated
 final class ServerLogTest {
@@ -29,11 +29,11 @@ final class ServerLogTest {
   @Test
   void aLineOfJsonHasItsFieldsAsFields() throws Exception {
     JsonNode line = Json.read(logged(LogFormat.JSON));
-    assertThat(line.get("node").asText()).isEqualTo("n7");
+    assertThat(line.get("node").asString()).isEqualTo("n7");
     assertThat(line.get("term").isIntegralNumber()).isTrue();
     assertThat(line.get("revision").longValue()).isEqualTo(9);
-    assertThat(line.get("message").asText()).isEqualTo("one\ntwo");
-    assertThat(line.get("level").asText()).isEqualTo("WARN");
+    assertThat(line.get("message").asString()).isEqualTo("one\ntwo");
+    assertThat(line.get("level").asString()).isEqualTo("WARN");
   }
 
   @Test

@@ -2,13 +2,6 @@
 package dev.stele.jepsen.history;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectReader;
-import com.fasterxml.jackson.databind.ObjectWriter;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -23,6 +16,13 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectReader;
+import tools.jackson.databind.ObjectWriter;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Reads and writes history files: a header, and a line for each operation. */
 public final class HistoryFile {
@@ -48,10 +48,10 @@ public final class HistoryFile {
     private static final String END_LINE = "{\"end\":";
 
     private static final JsonMapper MAPPER =
-        JsonMapper.builder()
+        JsonMapper.builderWithJackson2Defaults()
             .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-            .defaultPropertyInclusion(
+            .changeDefaultPropertyInclusion(any ->
                 JsonInclude.Value.construct(
                     JsonInclude.Include.NON_NULL, JsonInclude.Include.ALWAYS))
             .build();
@@ -70,7 +70,7 @@ public final class HistoryFile {
     static HistoryHeader header(String line) throws HistoryException {
       try {
         JsonNode node = MAPPER.readTree(line);
-        int version = node.path(VERSION_FIELD).asInt();
+        int version = node.path(VERSION_FIELD).asInt(0);
         if (version != VERSION) {
           throw new HistoryException(
               "the history has format version "
@@ -79,14 +79,16 @@ public final class HistoryFile {
                   + VERSION);
         }
         var about = new java.util.TreeMap<String, String>();
-        node.path("about").properties().forEach(e -> about.put(e.getKey(), e.getValue().asText()));
-        return new HistoryHeader(node.path("workload").asText(), about);
-      } catch (JsonProcessingException e) {
+        node.path("about")
+            .properties()
+            .forEach(e -> about.put(e.getKey(), e.getValue().asString("")));
+        return new HistoryHeader(node.path("workload").asString(""), about);
+      } catch (JacksonException e) {
         throw new HistoryException("line 1: " + e.getOriginalMessage());
       }
     }
 
-    static String operation(Operation operation) throws JsonProcessingException {
+    static String operation(Operation operation) {
       return WRITER.writeValueAsString(operation);
     }
 
@@ -95,7 +97,7 @@ public final class HistoryFile {
         Operation operation = READER.readValue(line);
         Completeness.check(operation);
         return operation;
-      } catch (JsonProcessingException e) {
+      } catch (JacksonException e) {
         throw new HistoryException("line " + number + ": " + e.getOriginalMessage());
       } catch (IllegalArgumentException e) {
         throw new HistoryException("line " + number + ": " + e.getMessage());

@@ -2,8 +2,6 @@
 package dev.stele.jepsen.run;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.stele.jepsen.history.Operation;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,6 +13,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The result of a test run; stored as JSON.
@@ -137,7 +138,7 @@ public record CellResult(
   /** The result files of test runs in a campaign's directory. A file that exists is complete. */
   static final class CellFiles {
     private static final JsonMapper JSON =
-        JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
+        JsonMapper.builderWithJackson2Defaults().enable(SerializationFeature.INDENT_OUTPUT).build();
 
     private final Path folder;
 
@@ -152,16 +153,20 @@ public record CellResult(
     /** The result of a test run; empty if it did not finish. */
     Optional<CellResult> read(CellPlan plan) throws IOException {
       Path file = file(plan);
-      return Files.exists(file)
-          ? Optional.of(JSON.readValue(file.toFile(), CellResult.class))
-          : Optional.empty();
+      try {
+        return Files.exists(file)
+            ? Optional.of(JSON.readValue(Files.readAllBytes(file), CellResult.class))
+            : Optional.empty();
+      } catch (JacksonException damaged) {
+        throw new IOException(file + " is damaged: " + damaged.getOriginalMessage(), damaged);
+      }
     }
 
     void write(CellPlan plan, CellResult result) throws IOException {
       Path file = file(plan);
       Files.createDirectories(file.getParent());
       Path draft = file.resolveSibling(file.getFileName() + ".draft");
-      JSON.writeValue(draft.toFile(), result);
+      Files.write(draft, JSON.writeValueAsBytes(result));
       Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
     }
 

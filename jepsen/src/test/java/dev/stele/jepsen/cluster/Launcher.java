@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.cluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.cli.Cli;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Results;
@@ -20,6 +18,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Runs commands through the launcher like a user, each as its own process. */
 public final class Launcher {
@@ -157,8 +158,8 @@ public final class Launcher {
       }
       try {
         return JSON.readTree(output);
-      } catch (IOException e) {
-        throw new UncheckedIOException("not JSON: " + output + errors, e);
+      } catch (JacksonException e) {
+        throw new IllegalStateException("not JSON: " + output + errors, e);
       }
     }
   }

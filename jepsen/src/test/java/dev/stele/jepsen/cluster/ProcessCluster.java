@@ -3,7 +3,6 @@ package dev.stele.jepsen.cluster;
 
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.jepsen.cluster.Launcher.Finished;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -15,6 +14,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A cluster of real server processes on loopback. It ends only processes that it started, by their
@@ -104,10 +104,11 @@ public final class ProcessCluster implements AutoCloseable {
     List<Node> running = new ArrayList<>();
     for (JsonNode node : started.json().get("nodes")) {
       running.add(
-          new Node(node.get("id").asText(), node.get("pid").asLong(), node.get("client").asText()));
+          new Node(
+              node.get("id").asString(), node.get("pid").asLong(), node.get("client").asString()));
     }
     nodes = List.copyOf(running);
-    relay = started.json().at("/relays/0/client").asText();
+    relay = started.json().at("/relays/0/client").asString();
   }
 
   /**
@@ -169,7 +170,7 @@ public final class ProcessCluster implements AutoCloseable {
   /** Followers still name a killed leader for a moment. */
   private Optional<Node> reportedLeader() {
     Finished status = call("cluster", "status");
-    String id = status.output().isBlank() ? "" : status.json().path("leader").asText("");
+    String id = status.output().isBlank() ? "" : status.json().path("leader").asString("");
     return nodes.stream().filter(node -> node.id().equals(id) && node.isRunning()).findFirst();
   }
 

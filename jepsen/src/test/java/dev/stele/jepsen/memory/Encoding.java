@@ -3,8 +3,6 @@ package dev.stele.jepsen.memory;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
@@ -29,6 +27,8 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** How a request's messages are put on the wire. The variants carry the same request. */
 enum Encoding {
@@ -164,7 +164,7 @@ enum Encoding {
     for (FieldDescriptor field : message.getAllFields().keySet()) {
       JsonNode values = json.get(field.getJsonName());
       for (JsonNode value : values.isArray() ? values : List.of(values)) {
-        String text = value.isObject() ? value.toString() : value.asText();
+        String text = value.isObject() ? value.toString() : value.asString();
         parameters.add(field.getJsonName() + "=" + URLEncoder.encode(text, UTF_8));
       }
     }

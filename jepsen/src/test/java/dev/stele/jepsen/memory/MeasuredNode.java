@@ -4,8 +4,6 @@ package dev.stele.jepsen.memory;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -18,6 +16,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** A node in its own JVM, whose memory a test can measure and whose apply thread it can pause. */
 final class MeasuredNode implements AutoCloseable {
@@ -114,7 +115,7 @@ final class MeasuredNode implements AutoCloseable {
       if (line != null) {
         return JSON.readValue(line, answer);
       }
-    } catch (IOException e) {
+    } catch (IOException | JacksonException e) {
       throw new ExitedException(e + " " + endOfLog());
     }
     throw new ExitedException(endOfLog());

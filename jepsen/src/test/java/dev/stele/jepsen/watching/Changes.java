@@ -97,7 +97,7 @@ public final class Changes {
     return new Change(
         line.revision(),
         line.type(),
-        line.json().get("key").asText(),
+        line.json().get("key").asString(),
         line.json().path("body").path("replicas").asLong());
   }
 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.watching;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A line that {@code stele watch -o json} has printed. */
 public record Line(JsonNode json) {
@@ -19,8 +20,8 @@ public record Line(JsonNode json) {
   public static Line parse(String text) {
     try {
       return new Line(JSON.readTree(text));
-    } catch (IOException e) {
-      throw new UncheckedIOException("not JSON: " + text, e);
+    } catch (JacksonException e) {
+      throw new IllegalStateException("not JSON: " + text, e);
     }
   }
 
@@ -41,12 +42,12 @@ public record Line(JsonNode json) {
 
   /** The field of this name. */
   public String type() {
-    return json.get("type").asText();
+    return json.get("type").asString();
   }
 
   /** The field of this name. */
   public String node() {
-    return json.get("node").asText();
+    return json.get("node").asString();
   }
 
   /** Whether the fact is part of the watch's initial state. */
@@ -59,7 +60,7 @@ public record Line(JsonNode json) {
     if (type().equals("PROGRESS")) {
       return "";
     }
-    ObjectNode copy = json.deepCopy();
+    ObjectNode copy = json.asObject().deepCopy();
     copy.remove(List.of("node", "initial"));
     return copy + "\n";
   }

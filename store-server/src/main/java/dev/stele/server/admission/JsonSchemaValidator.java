@@ -1,15 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.admission;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.StreamReadConstraints;
-import com.fasterxml.jackson.core.StreamReadFeature;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.NullNode;
 import com.networknt.schema.Error;
 import com.networknt.schema.ExecutionContext;
 import com.networknt.schema.FailFastAssertionException;
@@ -22,8 +13,6 @@ import com.networknt.schema.dialect.Dialect;
 import com.networknt.schema.dialect.Dialects;
 import com.networknt.schema.path.PathType;
 import dev.stele.server.core.model.Bytes;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.CodingErrorAction;
@@ -38,6 +27,16 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.NullNode;
 
 /**
  * Checks bodies with a JSON Schema, of draft 2020-12 unless its {@code $schema} names 2019-09 or
@@ -131,7 +130,7 @@ public final class JsonSchemaValidator {
     if (named.isMissingNode()) {
       return DEFAULT;
     }
-    Dialect dialect = DIALECTS.get(withoutHash(named.asText()));
+    Dialect dialect = DIALECTS.get(withoutHash(named.asString("")));
     if (dialect == null) {
       throw new BadJsonException(
           "has an unknown dialect; supported dialects are "
@@ -183,7 +182,7 @@ public final class JsonSchemaValidator {
   private static String advice(Schema schema, Error error) {
     boolean absent =
         "required".equals(error.getKeyword()) || error.getInstanceNode() instanceof NullNode;
-    return absent && schema.getSchemaNode().path("$comment").asText().startsWith(DERIVED)
+    return absent && schema.getSchemaNode().path("$comment").asString("").startsWith(DERIVED)
         ? "; if the field may be null, give it JSpecify's @Nullable in the kind's Java type"
         : "";
   }
@@ -298,7 +297,7 @@ public final class JsonSchemaValidator {
 
     /** Checks that {@code body} is one JSON value. */
     static void check(Bytes body) throws BadJsonException {
-      try (JsonParser parser = FACTORY.createParser(utf8(body))) {
+      try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), utf8(body))) {
         if (parser.nextToken() == null) {
           throw new BadJsonException("is empty, not a JSON value");
         }
@@ -306,10 +305,8 @@ public final class JsonSchemaValidator {
         if (parser.nextToken() != null) {
           throw new BadJsonException("has trailing data after its JSON value");
         }
-      } catch (JsonProcessingException e) {
+      } catch (JacksonException e) {
         throw noJson(e);
-      } catch (IOException e) {
-        throw new UncheckedIOException("a text in memory can't be read", e);
       }
     }
 
@@ -324,12 +321,12 @@ public final class JsonSchemaValidator {
           throw new BadJsonException("is empty, not a JSON value");
         }
         return value;
-      } catch (JsonProcessingException e) {
+      } catch (JacksonException e) {
         throw noJson(e);
       }
     }
 
-    private static BadJsonException noJson(JsonProcessingException e) {
+    private static BadJsonException noJson(JacksonException e) {
       String place =
           e.getLocation() == null
               ? ""

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.StringJoiner;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.io.JsonStringEncoder;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * JSON objects of strings, numbers and booleans. An {@code ObjectMapper} would load 500 classes.
@@ -23,15 +25,15 @@ final class FlatJson {
    */
   static Map<String, Object> parse(String text) throws IOException {
     Map<String, Object> fields = new HashMap<>();
-    try (JsonParser json = new JsonFactory().createParser(text)) {
+    try (JsonParser json = new JsonFactory().createParser(ObjectReadContext.empty(), text)) {
       if (json.nextToken() != JsonToken.START_OBJECT) {
         json.skipChildren();
         return fields;
       }
-      for (String name = json.nextFieldName(); name != null; name = json.nextFieldName()) {
+      for (String name = json.nextName(); name != null; name = json.nextName()) {
         JsonToken value = json.nextToken();
         if (value == JsonToken.VALUE_STRING) {
-          fields.put(name, json.getText());
+          fields.put(name, json.getString());
         } else if (value.isNumeric()) {
           fields.put(name, json.getNumberValue());
         } else if (value.isBoolean()) {
@@ -39,6 +41,8 @@ final class FlatJson {
         }
         json.skipChildren();
       }
+    } catch (JacksonException e) {
+      throw new IOException(e.getMessage(), e);
     }
     return fields;
   }
@@ -52,6 +56,8 @@ final class FlatJson {
   }
 
   private static String quote(String text) {
-    return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
+    StringBuilder quoted = new StringBuilder("\"");
+    JsonStringEncoder.getInstance().quoteAsString(text, quoted);
+    return quoted.append('"').toString();
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.diagnostics;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.peer.ClusterAlarms;
 import dev.stele.server.port.Alarm;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** etcd's {@code /health}, which probes request on its client port or its metrics port. */
 public final class EtcdHealthPage implements Route.Resource {

@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.within;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.diagnostics.HttpListener;
 import dev.stele.server.diagnostics.HttpListener.HttpSettings;
@@ -44,6 +42,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 @Tag("integration")
 final class HttpEndpointTest {
@@ -105,9 +105,9 @@ final class HttpEndpointTest {
   @Test
   void theVersionIsJson() throws Exception {
     JsonNode json = new ObjectMapper().readTree(send("GET", "/version").body());
-    assertThat(json.get("version").asText()).isEqualTo("1.2.3");
-    assertThat(json.get("node").asText()).isEqualTo("n1");
-    assertThat(json.get("clusterId").asText()).isEqualTo("cluster-1");
+    assertThat(json.get("version").asString()).isEqualTo("1.2.3");
+    assertThat(json.get("node").asString()).isEqualTo("n1");
+    assertThat(json.get("clusterId").asString()).isEqualTo("cluster-1");
     assertThat(json.get("epoch").asLong()).isEqualTo(3);
   }
 

@@ -3,8 +3,6 @@ package dev.stele.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.proto.v1.DesiredState;
 import dev.stele.server.api.RawHttp.Response;
 import dev.stele.server.api.json.JsonRoutes;
@@ -23,6 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** The JSON API as HTTP clients see it. Single quotes stand for double ones. */
 @Tag("integration")
@@ -74,8 +74,8 @@ final class JsonApiTest {
     assertThat(response.headers())
         .containsEntry("content-type", "application/json")
         .containsEntry("x-content-type-options", "nosniff");
-    assertThat(error.path("reason").asText()).isEqualTo(reason);
-    assertThat(error.path("field").asText()).isEqualTo(field);
+    assertThat(error.path("reason").asString()).isEqualTo(reason);
+    assertThat(error.path("field").asString()).isEqualTo(field);
     assertThat(error.get("mayHaveHappened").toString()).isEqualTo("false");
     return error;
   }
@@ -108,7 +108,7 @@ final class JsonApiTest {
             400,
             "INVALID_FIELD",
             "ifRevision");
-    assertThat(zero.get("message").asText()).startsWith("ifRevision ");
+    assertThat(zero.get("message").asString()).startsWith("ifRevision ");
     served(post("facts/put", PUT));
     Response stale = post("facts/put", "{'key':'desired/a','body':{},'ifRevision':9}");
     assertThat(stale.status()).isEqualTo(409);
@@ -164,7 +164,8 @@ final class JsonApiTest {
     JsonNode first = served(get("facts/list?prefix=desired/&limit=1&keysOnly=true"));
     assertThat(first.at("/facts/0").has("body")).isFalse();
     JsonNode second =
-        served(get("facts/list?prefix=desired/&pageToken=" + first.get("nextPageToken").asText()));
+        served(
+            get("facts/list?prefix=desired/&pageToken=" + first.get("nextPageToken").asString()));
     assertThat(second.at("/facts/0/body/replicas").toString()).isEqualTo("0");
     assertThat(served(get("facts/get?key=desired/%C3%A9")).get("fact"))
         .isEqualTo(second.at("/facts/0"));
@@ -191,7 +192,7 @@ final class JsonApiTest {
       assertThat(nextEvent(http).at("/fact/body/replicas").intValue()).isEqualTo(5);
       served(post("facts/delete", "{'key':'desired/a'}"));
       JsonNode delete = nextEvent(http);
-      assertThat(delete.get("type").asText()).isEqualTo("DELETE");
+      assertThat(delete.get("type").asString()).isEqualTo("DELETE");
       assertThat(delete.get("fact").has("body")).isFalse();
     }
   }
@@ -203,7 +204,7 @@ final class JsonApiTest {
 
   @Test
   void aStreamEndsWithItsLastWatch() throws IOException {
-    assertThat(served(post("watch/watch", "{'create':{}}")).at("/refused/problem/field").asText())
+    assertThat(served(post("watch/watch", "{'create':{}}")).at("/refused/problem/field").asString())
         .isEqualTo("create.watchId");
     served(post("facts/put", PUT));
     node.compact(1);
@@ -304,7 +305,7 @@ final class JsonApiTest {
   @ValueSource(strings = {"production", "staging", "yes", "my-value", "two words"})
   void plainTextInABytesFieldIsRefused(String text) throws IOException {
     Response put = post("facts/put", "{'key':'config/a','body':{'document':'" + text + "'}}");
-    assertThat(refused(put, 400, "INVALID_FIELD", "body.document").get("message").asText())
+    assertThat(refused(put, 400, "INVALID_FIELD", "body.document").get("message").asString())
         .contains("base64", "aGk=");
   }
 
@@ -312,7 +313,7 @@ final class JsonApiTest {
   @CsvSource({"aGk=, aGk=", "aGk, aGk=", "Pz8_Pj4-, Pz8/Pj4+", "yes=, yes=", "aGk=\\n, aGk="})
   void everyEncodersBase64IsAccepted(String sent, String stored) throws IOException {
     served(post("facts/put", "\uFEFF{'key':'config/a','body':{'document':'" + sent + "'}}"));
-    assertThat(served(get("facts/get?key=config/a")).at("/fact/body/document").asText())
+    assertThat(served(get("facts/get?key=config/a")).at("/fact/body/document").asString())
         .isEqualTo(stored);
   }
 
@@ -320,7 +321,7 @@ final class JsonApiTest {
   void putWithoutABodyIsRefusedWhereTheKindHasOne() throws IOException {
     JsonNode error =
         refused(post("facts/put", "{'key':'desired/a'}"), 400, "INVALID_FIELD", "body");
-    assertThat(error.get("message").asText()).contains("{\"replicas\":0");
+    assertThat(error.get("message").asString()).contains("{\"replicas\":0");
     refused(
         post("facts/txn", "{'then':[{'put':{'key':'desired/a'}}]}"),
         400,
@@ -332,7 +333,7 @@ final class JsonApiTest {
 
   @Test
   void hintsNameRequestsInsteadOfCommands() throws IOException {
-    assertThat(json(post("facts/put", "{'key':'doc/a','body':1}").body()).get("message").asText())
+    assertThat(json(post("facts/put", "{'key':'doc/a','body':1}").body()).get("message").asString())
         .contains("`PUT /v1/kv/kind/doc` with {\"bodyType\":\"JSON\"}")
         .doesNotContain("stele ");
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.Any;
 import com.google.protobuf.Message;
 import com.google.rpc.ErrorInfo;
@@ -41,6 +40,7 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Makes gRPC calls through the JSON API, so that one test covers both protocols. All that a node
@@ -262,7 +262,7 @@ final class JsonChannel extends Channel implements AutoCloseable {
       new ObjectMapper()
           .readTree(json)
           .properties()
-          .forEach(field -> info.putMetadata(field.getKey(), field.getValue().asText()));
+          .forEach(field -> info.putMetadata(field.getKey(), field.getValue().asString()));
       Metadata trailers = new Metadata();
       trailers.put(StatusMapping.REASON, error.getReason());
       trailers.put(

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import com.google.protobuf.util.JsonFormat;
@@ -26,6 +24,8 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import javax.net.SocketFactory;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** One caller's connections to the listeners of one server. */
 final class RouteClient implements AutoCloseable {
@@ -173,7 +173,7 @@ final class RouteClient implements AutoCloseable {
   private static Answer answer(Row row, String text, boolean isStream) throws IOException {
     JsonNode body = MAPPER.readTree(text);
     if (body.has("error")) {
-      return new Answer(null, ofEtcd(body.findValue("message").asText()));
+      return new Answer(null, ofEtcd(body.findValue("message").asString()));
     }
     Message.Builder response = builder(row.method().getResponseMarshaller());
     JsonFormat.parser().merge((isStream ? body.get("result") : body).toString(), response);

@@ -4,10 +4,10 @@ package dev.stele.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.ObjectMapper;
 
 final class FlatJsonTest {
   private static final Map<String, Object> FIELDS = Map.of("a", 1, "b", true, "c", "\"é\\\n\0");

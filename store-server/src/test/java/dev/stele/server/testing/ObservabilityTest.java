@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.proto.v1.WatcherName;
 import dev.stele.server.GeneratedFile;
@@ -41,6 +39,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.yaml.snakeyaml.Yaml;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** The dashboard, the alerts and the documentation only use metrics that exist. */
 @Tag("integration")
@@ -164,13 +164,13 @@ final class ObservabilityTest {
   void everyPanelOfTheDashboardDrawsSomethingThatThereIs() throws IOException {
     List<String> expressions = new ArrayList<>();
     for (JsonNode panel : dashboard().get("panels")) {
-      if (panel.get("type").asText().equals("row")) {
+      if (panel.get("type").asString().equals("row")) {
         continue;
       }
-      assertThat(panel.get("title").asText()).isNotEmpty();
-      assertThat(panel.get("datasource").get("uid").asText()).isEqualTo("${datasource}");
-      assertThat(panel.get("targets")).as(panel.get("title").asText()).isNotEmpty();
-      panel.get("targets").forEach(target -> expressions.add(target.get("expr").asText()));
+      assertThat(panel.get("title").asString()).isNotEmpty();
+      assertThat(panel.get("datasource").get("uid").asString()).isEqualTo("${datasource}");
+      assertThat(panel.get("targets")).as(panel.get("title").asString()).isNotEmpty();
+      panel.get("targets").forEach(target -> expressions.add(target.get("expr").asString()));
     }
     assertThat(expressions).hasSizeGreaterThan(30).allSatisfy(ObservabilityTest::assertKnown);
   }
@@ -180,11 +180,11 @@ final class ObservabilityTest {
     String json = Files.readString(DASHBOARD);
     Set<String> names = new HashSet<>(Set.of("__rate_interval", "__all"));
     for (JsonNode variable : dashboard().get("templating").get("list")) {
-      names.add(variable.get("name").asText());
-      if (variable.get("type").asText().equals("query")) {
+      names.add(variable.get("name").asString());
+      if (variable.get("type").asString().equals("query")) {
         Matcher query =
             Pattern.compile("label_values\\((\\w+), (\\w+)\\)")
-                .matcher(variable.get("definition").asText());
+                .matcher(variable.get("definition").asString());
         assertThat(query.matches()).isTrue();
         assertThat(EXPOSED.get(query.group(1))).contains(query.group(2));
       }
@@ -209,7 +209,7 @@ final class ObservabilityTest {
       assertThat(right).isLessThanOrEqualTo(24);
       for (int x = at.get("x").asInt(); x < right; x++) {
         for (int y = at.get("y").asInt(); y < at.get("y").asInt() + at.get("h").asInt(); y++) {
-          assertThat(cells.add(x + "," + y)).as(panel.get("title").asText()).isTrue();
+          assertThat(cells.add(x + "," + y)).as(panel.get("title").asString()).isTrue();
         }
       }
     }

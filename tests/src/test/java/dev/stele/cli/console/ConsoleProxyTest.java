@@ -4,7 +4,6 @@ package dev.stele.cli.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.ClientFiles;
@@ -41,6 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import tools.jackson.databind.JsonNode;
 
 /** {@code stele console} against three secure nodes. Single quotes stand for double ones. */
 @Timeout(180)
@@ -94,7 +94,7 @@ final class ConsoleProxyTest {
   void onlyTheTabThatUsedTheLinkMayCall() throws Exception {
     try (Tab tab = new Tab(admin)) {
       String put = "{'key':'desired/guarded','body':{}}";
-      assertThat(tab.ok("cluster/whoAmI", "{}").get("caller").asText()).endsWith("/client/alice");
+      assertThat(tab.ok("cluster/whoAmI", "{}").get("caller").asString()).endsWith("/client/alice");
       assertThat(tab.links).containsExactly(tab.proxy.link()).doesNotContain(tab.link.toString());
       assertThat(send(tab.post("/ui/session", code(tab.link))).statusCode()).isEqualTo(401);
       assertThat(send(tab.post("/ui/session", " ".repeat(997) + "{}")).statusCode()).isEqualTo(401);
@@ -154,13 +154,13 @@ final class ConsoleProxyTest {
       etcd.shutdownNow();
 
       JsonNode fact = tab.ok("facts/get", "{'key':'stele-etcd/=/=a!20b/=c'}").get("fact");
-      assertThat(fact.at("/body/base64").asText()).isEqualTo("MQ==");
+      assertThat(fact.at("/body/base64").asString()).isEqualTo("MQ==");
       assertThat(fact.get("modRevision").asLong()).isEqualTo(revision);
       assertThat(next(watch, "events").at("/events/0/fact")).isEqualTo(fact);
       assertThat(
               tab.ok("facts/list", "{'prefix':'stele-etcd/=/=','delimiter':'/='}")
                   .at("/prefixes/0")
-                  .asText())
+                  .asString())
           .isEqualTo("stele-etcd/=/=a!20b/=");
     }
   }
@@ -187,7 +187,7 @@ final class ConsoleProxyTest {
         BufferedReader watch = tab.watch(STAY)) {
       assertThat(tab.node()).isZero();
       cluster.kill(0);
-      assertThat(next(watch, "error").get("message").asText()).isNotEmpty();
+      assertThat(next(watch, "error").get("message").asString()).isNotEmpty();
       tab.ok("facts/put", "{'key':'desired/moved','body':{}}");
       int second = tab.node();
       cluster.kill(second);
@@ -207,7 +207,7 @@ final class ConsoleProxyTest {
   void failsOverFromAPartitionedNode() throws Exception {
     try (Tab tab = new Tab(admin)) {
       cluster.isolate(tab.node());
-      assertThat(tab.ok("facts/list", "{'limit':1}").at("/header/member").asText())
+      assertThat(tab.ok("facts/list", "{'limit':1}").at("/header/member").asString())
           .isIn("n1", "n2");
     }
   }
@@ -289,7 +289,7 @@ final class ConsoleProxyTest {
       proxy =
           new ConsoleProxy(0, cluster.endpoints().subList(0, 1), connector, MAX_WAIT, links::add);
       link = URI.create(proxy.link());
-      secret = Json.read(send(post("/ui/session", code(link))).body()).get("secret").asText();
+      secret = Json.read(send(post("/ui/session", code(link))).body()).get("secret").asString();
     }
 
     HttpRequest.Builder post(String path, String json) {
@@ -313,7 +313,7 @@ final class ConsoleProxyTest {
 
     int node() throws Exception {
       JsonNode read = ok("facts/list", "{'limit':1,'read':{'local':{}}}");
-      return Integer.parseInt(read.at("/header/member").asText().substring(1));
+      return Integer.parseInt(read.at("/header/member").asString().substring(1));
     }
 
     BufferedReader watch(String fields) throws Exception {

@@ -224,7 +224,7 @@ final class DoctorCommandsTest {
     cluster.kill(0);
     Result none = run(admin, "doctor", "-o", "json");
     assertThat(none.code()).isEqualTo(3);
-    assertThat(Json.read(none.err()).get("message").asText()).startsWith("no node answered");
+    assertThat(Json.read(none.err()).get("message").asString()).startsWith("no node answered");
   }
 
   @Test

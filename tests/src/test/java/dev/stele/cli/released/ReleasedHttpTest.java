@@ -3,8 +3,6 @@ package dev.stele.cli.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.FreePorts;
@@ -25,6 +23,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * The JSON API keeps the routes and fields of every release. On a release's data, the JSON API and
@@ -129,18 +129,18 @@ final class ReleasedHttpTest {
     for (var route : openApi.path("paths").properties()) {
       for (var method : route.getValue().properties()) {
         JsonNode operation = method.getValue();
-        List<String> parts = new ArrayList<>(operation.findValuesAsText("$ref"));
-        parts.add("id " + operation.path("operationId").asText());
-        operation.path("parameters").findValuesAsText("name").forEach(it -> parts.add("?" + it));
+        List<String> parts = new ArrayList<>(operation.findValuesAsString("$ref"));
+        parts.add("id " + operation.path("operationId").asString());
+        operation.path("parameters").findValuesAsString("name").forEach(it -> parts.add("?" + it));
         lines.addAll(Released.section(method.getKey() + " " + route.getKey(), parts.stream()));
       }
     }
     for (var schema : openApi.at("/components/schemas").properties()) {
       List<String> parts = new ArrayList<>();
-      schema.getValue().path("enum").forEach(value -> parts.add(value.asText()));
+      schema.getValue().path("enum").forEach(value -> parts.add(value.asString()));
       for (var field : schema.getValue().path("properties").properties()) {
-        List<String> type = new ArrayList<>(field.getValue().findValuesAsText("type"));
-        type.addAll(field.getValue().findValuesAsText("$ref"));
+        List<String> type = new ArrayList<>(field.getValue().findValuesAsString("type"));
+        type.addAll(field.getValue().findValuesAsString("$ref"));
         parts.add(field.getKey() + " " + String.join(" ", type));
       }
       lines.addAll(Released.section(schema.getKey(), parts.stream()));

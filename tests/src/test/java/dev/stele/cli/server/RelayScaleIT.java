@@ -4,7 +4,6 @@ package dev.stele.cli.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Keys;
@@ -39,6 +38,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The measurement of the performance page: 4,000 TLS connections with a watch each, at one relay
@@ -73,18 +73,18 @@ final class RelayScaleIT {
                 "--detach",
                 "-o",
                 "json"));
-    Path ca = Path.of(dev.path("ca").asText());
-    Path certificate = Path.of(dev.path("cert").asText());
+    Path ca = Path.of(dev.path("ca").asString());
+    Path certificate = Path.of(dev.path("cert").asString());
     Path key = certificate.resolveSibling("admin.key");
     SslContext tls =
         GrpcSslContexts.configure(SslContextBuilder.forClient(), SslProvider.JDK)
             .trustManager(ca.toFile())
             .keyManager(certificate.toFile(), key.toFile())
             .build();
-    String relay = dev.at("/relays/0/endpoint").asText();
+    String relay = dev.at("/relays/0/endpoint").asString();
     try (StoreClient writer =
         StoreClient.builder()
-            .endpoints(dev.at("/endpoints/0").asText())
+            .endpoints(dev.at("/endpoints/0").asString())
             .tls(ca, certificate, key)
             .build()) {
       writer.facts().put(Keys.kind("app"), KindPolicy.bytes()).join();

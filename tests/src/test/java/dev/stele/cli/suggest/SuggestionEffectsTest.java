@@ -222,7 +222,7 @@ final class SuggestionEffectsTest {
 
   private static String suggestion(String error) throws IOException {
     return error.startsWith("{")
-        ? Json.read(error).path("suggestion").asText().replaceFirst("^stele ", "")
+        ? Json.read(error).path("suggestion").asString().replaceFirst("^stele ", "")
         : error
             .lines()
             .filter(it -> it.contains("Try: stele "))

@@ -35,7 +35,7 @@ final class StartClassesIT {
   /** Each stands for dozens or hundreds of classes. */
   private static final List<String> UNUSED =
       List.of(
-          "com.fasterxml.jackson.databind.ObjectMapper",
+          "tools.jackson.databind.ObjectMapper",
           "com.google.common.cache.LocalCache",
           "dev.stele.proto.etcd.",
           "dev.stele.proto.v1.DiagnosticsGrpc",

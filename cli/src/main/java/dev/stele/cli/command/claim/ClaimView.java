@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.claim;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
 import dev.stele.cli.output.Json;
 import dev.stele.client.ClaimGrant;
@@ -10,6 +9,7 @@ import dev.stele.client.FactKey;
 import dev.stele.client.kind.Claim;
 import java.time.Duration;
 import java.util.Locale;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Formats claims as text and as JSON. The JSON field names and their order are a contract. */
 final class ClaimView {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.cluster;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.StoreOptions;
@@ -23,6 +21,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele cluster status}. */
 @Command(
@@ -105,7 +105,7 @@ public final class StatusCommand extends StoreCommand {
       relays.forEach(relay ->
           ((ObjectNode) relay)
               .put("role", "RELAY")
-              .put("endpoint", relay.path("client").asText())
+              .put("endpoint", relay.path("client").asString(""))
               .remove("peer"));
     }
     return context() == null ? document : document.put("context", context());

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.context;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Target;
 import dev.stele.cli.output.Json;
 import picocli.CommandLine.Command;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele context}. */
 @Command(

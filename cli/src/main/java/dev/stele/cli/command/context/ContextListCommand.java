@@ -4,8 +4,6 @@ package dev.stele.cli.command.context;
 import static dev.stele.cli.command.context.ContextCommand.json;
 import static dev.stele.cli.command.context.ContextCommand.toThis;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Target;
@@ -14,6 +12,8 @@ import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele context list}. */
 @Command(

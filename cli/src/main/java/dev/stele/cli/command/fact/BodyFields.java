@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
@@ -15,6 +13,8 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.Set;
 import java.util.function.Predicate;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The ways to give a body inside a JSON document. {@code body} is what 'stele get -o json' shows;
@@ -56,7 +56,7 @@ final class BodyFields {
 
   /** Whether it has the form in which bytes are shown: {@code {"base64": "…"}}. */
   static boolean isWrapped(JsonNode body) {
-    return body.size() == 1 && body.path(BASE64).isTextual();
+    return body.size() == 1 && body.path(BASE64).isString();
   }
 
   /**
@@ -97,8 +97,8 @@ final class BodyFields {
   }
 
   private static byte[] encode(String kind, JsonNode body) throws BadBodyException {
-    return kind.equals(BodyFormat.PERMISSIONS) && body.isTextual()
-        ? body.textValue().getBytes(StandardCharsets.UTF_8)
+    return kind.equals(BodyFormat.PERMISSIONS) && body.isString()
+        ? body.stringValue().getBytes(StandardCharsets.UTF_8)
         : BodyFormat.encode(kind, Json.write(body));
   }
 

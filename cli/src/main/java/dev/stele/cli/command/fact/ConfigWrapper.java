@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
@@ -13,6 +12,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** Tells a config's wrapper from a JSON document that only has some of its field names. */
 final class ConfigWrapper {
@@ -68,18 +68,19 @@ final class ConfigWrapper {
 
   /** Many words, paths and ids are valid base64, so that alone is no evidence. */
   private static Evidence evidence(JsonNode json, boolean hasType) {
-    String given = json.path("document").asText();
-    byte[] document = decode(json.path("document").textValue()).orElse(null);
-    byte[] digest = decode(json.path("sha256").asText()).orElse(null);
+    String given = json.path("document").asString("");
+    byte[] document = decode(json.path("document").stringValue(null)).orElse(null);
+    byte[] digest = decode(json.path("sha256").asString("")).orElse(null);
     if (document == null || digest == null || (digest.length != 0 && digest.length != 32)) {
       return Evidence.NONE;
     }
     if (Arrays.equals(digest, KeyState.sha256(document))) {
       return Evidence.CLEAR;
     }
-    String type = json.path(json.has("contentType") ? "contentType" : "content_type").asText();
+    String type = json.path(json.has("contentType") ? "contentType" : "content_type").asString("");
     boolean isCanonical = Base64.getEncoder().encodeToString(document).equals(given);
-    boolean isAsPrinted = isCanonical && hasType && "".equals(json.path("sha256").textValue());
+    boolean isAsPrinted =
+        isCanonical && hasType && "".equals(json.path("sha256").stringValue(null));
     boolean fitsText = type.isEmpty() || TEXT_TYPE.matcher(type).matches();
     boolean isText =
         FactValues.text(document).filter(it -> it.matches("[\\P{C}\\s\ufeff]+")).isPresent();

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Moment;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
@@ -17,6 +15,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /** {@code stele diff}. */
 @Command(
@@ -134,7 +134,7 @@ public final class DiffCommand extends DifferenceCommand {
   private static String exact(Fact<byte[]> fact, BodyViews bodies) {
     String type = FactValues.contentType(fact);
     return FactValues.text(FactValues.of(fact))
-        .map(text -> Json.write(TextNode.valueOf(text)) + (type.isEmpty() ? "" : "  as " + type))
+        .map(text -> Json.write(StringNode.valueOf(text)) + (type.isEmpty() ? "" : "  as " + type))
         .orElseGet(() -> Json.write(bodies.of(fact)));
   }
 

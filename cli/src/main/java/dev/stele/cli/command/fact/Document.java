@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Fact;
 import java.io.IOException;
@@ -22,6 +19,9 @@ import org.yaml.snakeyaml.nodes.NodeTuple;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 import org.yaml.snakeyaml.nodes.Tag;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * The fields of a value in JSON, YAML or Java properties.
@@ -42,7 +42,7 @@ record Document(JsonNode fields, boolean mayBeProse) {
       Pattern.compile("\\s*([#!].*|[\\w.\\[\\]-]+\\s*=(?!.*\\s[#;])[^\"']*)?");
 
   /** A text that may also stand for a boolean, null or a number. */
-  static final class Untyped extends TextNode {
+  static final class Untyped extends StringNode {
     private static final long serialVersionUID = 1;
 
     Untyped(String text) {
@@ -132,7 +132,7 @@ record Document(JsonNode fields, boolean mayBeProse) {
       return Optional.of(Json.object());
     }
     // Any prose is a scalar.
-    return Optional.of(tree(root, 0, new AtomicInteger())).filter(JsonNode::isContainerNode);
+    return Optional.of(tree(root, 0, new AtomicInteger())).filter(JsonNode::isContainer);
   }
 
   /** Scalars keep their spelling, so that version 1.10 is not 1.1. */
@@ -154,6 +154,6 @@ record Document(JsonNode fields, boolean mayBeProse) {
       return Json.array(items.getValue(), item -> tree(item, depth + 1, count));
     }
     String text = ((ScalarNode) node).getValue();
-    return node.getTag().equals(Tag.STR) ? TextNode.valueOf(text) : new Untyped(text);
+    return node.getTag().equals(Tag.STR) ? StringNode.valueOf(text) : new Untyped(text);
   }
 }

@@ -3,8 +3,6 @@ package dev.stele.cli.command.fact;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Platform;
 import dev.stele.cli.Signals;
@@ -32,6 +30,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /** {@code stele edit}. */
 @Command(
@@ -155,13 +155,13 @@ public final class EditCommand extends StoreCommand {
     boolean isJson =
         format == Document.Format.JSON
             || (format == Document.Format.UNKNOWN
-                && FactValues.json(before).filter(JsonNode::isContainerNode).isPresent());
+                && FactValues.json(before).filter(JsonNode::isContainer).isPresent());
     if (force || !isJson || Arrays.equals(before, after)) {
       return;
     }
     try {
       Json.read(Inputs.text(after, DRAFT, DRAFT));
-    } catch (JsonProcessingException notJson) {
+    } catch (JacksonException notJson) {
       throw CliException.badInput(DRAFT, Json.problem(notJson))
           .withAdvice(
               "Nothing was changed. Correct the draft, or add --force to save it as it is.");

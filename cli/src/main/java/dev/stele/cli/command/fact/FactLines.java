@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
@@ -26,6 +21,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Set;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.exc.JacksonIOException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The format of {@code stele export} and {@code stele import}: one JSON object for each fact. */
 final class FactLines {
@@ -83,10 +84,12 @@ final class FactLines {
           readValue(parser, visitor);
         }
       }
-    } catch (JsonProcessingException notJson) {
+    } catch (JacksonIOException unreadable) {
+      throw unreadable.getCause() instanceof CharacterCodingException
+          ? CliException.badInput("FILE", "the input " + encodingProblem(file))
+          : unreadable.getCause();
+    } catch (JacksonException notJson) {
       throw CliException.badInput("FILE", Json.problem(notJson));
-    } catch (CharacterCodingException notText) {
-      throw CliException.badInput("FILE", "the input " + encodingProblem(file));
     }
   }
 

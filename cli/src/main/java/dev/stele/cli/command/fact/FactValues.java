@@ -3,8 +3,6 @@ package dev.stele.cli.command.fact;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Require;
@@ -20,6 +18,9 @@ import dev.stele.server.boot.config.SavedText;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Optional;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /** A fact's value as in {@link Values}, with the messages of the built-in kinds as JSON. */
 final class FactValues {
@@ -80,7 +81,7 @@ final class FactValues {
   /** That of a config; otherwise empty. */
   static String contentType(Fact<byte[]> fact) {
     return isConfig(fact)
-        ? BodyFormat.decode(CONFIG, fact.body()).path("contentType").asText()
+        ? BodyFormat.decode(CONFIG, fact.body()).path("contentType").asString("")
         : "";
   }
 
@@ -95,14 +96,14 @@ final class FactValues {
     if (file.endsWith(".yaml") || file.endsWith(".yml")) {
       return "application/yaml";
     }
-    return json(value).filter(JsonNode::isContainerNode).isPresent() ? "application/json" : "";
+    return json(value).filter(JsonNode::isContainer).isPresent() ? "application/json" : "";
   }
 
   /** Empty unless the value is one JSON document. */
   static Optional<JsonNode> json(byte[] value) {
     try {
       return Optional.of(Json.read(SavedText.of(value))).filter(node -> !node.isMissingNode());
-    } catch (IOException notJson) {
+    } catch (IOException | JacksonException notJson) {
       return Optional.empty();
     }
   }
@@ -119,7 +120,7 @@ final class FactValues {
   static JsonNode shown(Fact<byte[]> fact) {
     byte[] value = of(fact);
     return json(value)
-        .or(() -> text(value).map(TextNode::valueOf))
+        .or(() -> text(value).map(StringNode::valueOf))
         .orElseGet(() -> BodyFormat.base64(value));
   }
 

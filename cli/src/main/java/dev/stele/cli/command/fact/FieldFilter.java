@@ -3,10 +3,6 @@ package dev.stele.cli.command.fact;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.BooleanNode;
-import com.fasterxml.jackson.databind.node.LongNode;
-import com.fasterxml.jackson.databind.node.NullNode;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.stele.cli.CliException;
@@ -15,6 +11,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.BooleanNode;
+import tools.jackson.databind.node.LongNode;
+import tools.jackson.databind.node.NullNode;
 
 /** One {@code --where}: a field of a value equals a text, or does not. */
 record FieldFilter(String path, String wanted, boolean isNegated) {
@@ -82,7 +82,7 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
       }
       node = child(node, name);
     }
-    return value.fields().isContainerNode() && !value.mayBeProse();
+    return value.fields().isContainer() && !value.mayBeProse();
   }
 
   boolean matches(Document value) {
@@ -92,7 +92,7 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
   }
 
   private boolean isWanted(JsonNode field) {
-    return wanted.equals(field.textValue())
+    return wanted.equals(field.stringValue(null))
         || FactValues.json(wanted.getBytes(UTF_8))
             .filter(json -> json.equals(BodyFormat::compareValues, field))
             .isPresent();
@@ -100,7 +100,7 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
 
   /** What YAML and Spring take a text for, if it is a boolean, null or a whole number. */
   private static JsonNode typed(JsonNode field) {
-    String text = field.isTextual() ? field.textValue().toLowerCase(Locale.ROOT) : "?";
+    String text = field.isString() ? field.stringValue().toLowerCase(Locale.ROOT) : "?";
     return switch (text) {
       case "true", "yes", "on" -> BooleanNode.TRUE;
       case "false", "no", "off" -> BooleanNode.FALSE;
@@ -113,7 +113,7 @@ record FieldFilter(String path, String wanted, boolean isNegated) {
   private static JsonNode find(JsonNode node, String path) {
     JsonNode found = child(node, path);
     for (int dot = path.indexOf('.');
-        dot >= 0 && found.isMissingNode() && node.isContainerNode();
+        dot >= 0 && found.isMissingNode() && node.isContainer();
         dot = path.indexOf('.', dot + 1)) {
       found = find(child(node, path.substring(0, dot)), path.substring(dot + 1));
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A location in a JSON document, for error messages.
@@ -33,8 +33,8 @@ record JsonPath(String path, String name, JsonNode node) {
     if (!node.isObject()) {
       throw wrong("expected an object");
     }
-    node.fieldNames()
-        .forEachRemaining(field -> {
+    node.propertyNames()
+        .forEach(field -> {
           if (!known.contains(field)) {
             throw at(field).wrong("unknown field; expected " + listed(known));
           }
@@ -80,10 +80,10 @@ record JsonPath(String path, String name, JsonNode node) {
   }
 
   String text() {
-    if (!node.isTextual()) {
+    if (!node.isString()) {
       throw wrong("expected a string");
     }
-    return node.textValue();
+    return node.stringValue();
   }
 
   /** A non-negative integer. */

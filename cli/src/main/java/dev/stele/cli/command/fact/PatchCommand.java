@@ -3,9 +3,6 @@ package dev.stele.cli.command.fact;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.Inputs;
@@ -19,6 +16,9 @@ import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele patch}. */
 @Command(
@@ -42,7 +42,7 @@ public final class PatchCommand extends StoreCommand {
   protected void prepare() {
     try {
       patch = Json.read(text.equals("-") ? Inputs.read(terminal(), "JSON", text) : text);
-    } catch (JsonProcessingException notJson) {
+    } catch (JacksonException notJson) {
       throw CliException.badInput("JSON", Json.problem(notJson));
     }
     if (!patch.isObject()) {

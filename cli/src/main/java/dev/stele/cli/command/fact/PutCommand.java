@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.PlainArguments;
@@ -42,6 +39,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele put}. */
 @Command(
@@ -196,9 +196,9 @@ public final class PutCommand extends StoreCommand {
       if (json.isMissingNode()) {
         throw CliException.badInput("--json", "the body is empty: expected JSON");
       }
-      boolean isLines = kind.equals(BodyFormat.PERMISSIONS) && json.isTextual();
-      return (isLines ? json.textValue() : text).getBytes(StandardCharsets.UTF_8);
-    } catch (JsonProcessingException notJson) {
+      boolean isLines = kind.equals(BodyFormat.PERMISSIONS) && json.isString();
+      return (isLines ? json.stringValue() : text).getBytes(StandardCharsets.UTF_8);
+    } catch (JacksonException notJson) {
       throw CliException.badInput("--json", Json.problem(notJson));
     }
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Moment;
 import dev.stele.cli.command.fact.DifferenceCommand.Comparison;
 import dev.stele.cli.command.fact.RevertPlan.Action;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Prints a revert's plan and its result, as text or as one JSON document. */
 final class RevertReport {

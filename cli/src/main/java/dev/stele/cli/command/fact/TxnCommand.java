@@ -3,9 +3,6 @@ package dev.stele.cli.command.fact;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
@@ -40,6 +37,9 @@ import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele txn}. */
 @Command(
@@ -156,7 +156,7 @@ public final class TxnCommand extends StoreCommand {
       JsonNode root;
       try {
         root = Json.read(text);
-      } catch (JsonProcessingException notJson) {
+      } catch (JacksonException notJson) {
         throw CliException.badInput("--file", Json.problem(notJson));
       }
       JsonPath document = JsonPath.root(root);
@@ -330,7 +330,7 @@ public final class TxnCommand extends StoreCommand {
     /** After 'put KEY hello', the body "hello" looks equal, but has quotes. */
     private void warnIfOnlyQuotesDiffer(Fact<byte[]> fact, byte[] wanted) {
       String key = fact.key().text();
-      Optional<String> text = FactValues.json(wanted).map(JsonNode::textValue);
+      Optional<String> text = FactValues.json(wanted).flatMap(JsonNode::stringValueOpt);
       if (text.isPresent() && text.equals(FactValues.text(fact.body()))) {
         warnings.accept(
             Printable.of(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
@@ -15,6 +14,7 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele lease list}. */
 @Command(

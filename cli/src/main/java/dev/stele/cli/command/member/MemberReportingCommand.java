@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.member;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.StoreCommand;
@@ -13,6 +12,7 @@ import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import java.util.List;
 import picocli.CommandLine.Mixin;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A command that reports a member's health. */
 abstract class MemberReportingCommand extends StoreCommand {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.replica;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.command.replica.ReplicaOutput.ReplicaJson;
 import dev.stele.cli.command.replica.ReplicaOutput.StatusFile;
@@ -37,6 +36,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A directory with one file per fact, replaced when the fact changes and deleted with it. Nothing

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.snapshot;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
 import dev.stele.cli.FileProblem;
 import dev.stele.cli.Terminal;
@@ -17,6 +16,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Prints what a publisher does, a line each: failures on standard error, the rest on output. */
 final class PublisherEvents implements Consumer<PublisherEvent> {

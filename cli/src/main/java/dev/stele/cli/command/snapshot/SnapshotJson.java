@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.snapshot;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.output.Json;
 import dev.stele.snapshot.SnapshotHeader;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A snapshot's metadata as JSON. */
 final class SnapshotJson {

@@ -3,7 +3,6 @@ package dev.stele.cli.command.snapshot;
 
 import static dev.stele.cli.command.snapshot.SnapshotCommand.reportBackup;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
@@ -26,6 +25,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code stele snapshot save}. */
 @Command(

@@ -3,7 +3,6 @@ package dev.stele.cli.command.cert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;
@@ -20,6 +19,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 final class CertCommandTest {
   private final CliRun cli = new CliRun();
@@ -53,7 +53,7 @@ final class CertCommandTest {
     JsonNode shown = Json.read(cli.run("cert", "show", chain.toString(), "-o", "json").out());
     assertThat(shown.get("certificates")).hasSize(2);
     assertThat(shown.at("/certificates/0/daysLeft").asDouble()).isBetween(6.9, 7.0);
-    assertThat(shown.at("/certificates/0/sha256").asText())
+    assertThat(shown.at("/certificates/0/sha256").asString())
         .isEqualTo(CertificateName.fingerprint(PemFiles.certificates(chain).get(0)));
     Result key = cli.run("cert", "show", file("n0.key").toString());
     assertThat(key.code()).isEqualTo(2);

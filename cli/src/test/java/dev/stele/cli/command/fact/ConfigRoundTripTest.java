@@ -4,12 +4,6 @@ package dev.stele.cli.command.fact;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.BooleanNode;
-import com.fasterxml.jackson.databind.node.IntNode;
-import com.fasterxml.jackson.databind.node.NullNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
@@ -23,6 +17,12 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.BooleanNode;
+import tools.jackson.databind.node.IntNode;
+import tools.jackson.databind.node.NullNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /** What {@code put --file} stores is what {@code get --value} prints. */
 final class ConfigRoundTripTest {
@@ -93,7 +93,7 @@ final class ConfigRoundTripTest {
                     "a b",
                     "index.html",
                     "text/html")
-                .map(TextNode::valueOf),
+                .map(StringNode::valueOf),
             Arbitraries.integers().map(IntNode::valueOf),
             Arbitraries.<JsonNode>of(NullNode.getInstance(), BooleanNode.TRUE));
     return Arbitraries.recursive(() -> scalars, ConfigRoundTripTest::containers, 0, 2)
@@ -110,7 +110,7 @@ final class ConfigRoundTripTest {
 
   /** As 'get' prints it: only that has an empty digest. */
   private static boolean isWrapper(JsonNode json) {
-    return "".equals(json.path("sha256").textValue())
+    return "".equals(json.path("sha256").stringValue(null))
         && (json.has("contentType") || json.has("content_type"));
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.etcd;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.google.protobuf.Message;
 import dev.stele.proto.etcd.AuthGrpc;
 import dev.stele.proto.etcd.ClusterGrpc;
@@ -27,6 +26,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** What the etcd listener serves: gRPC, the paths of etcd's JSON gateway, and its health pages. */
 public final class EtcdGateway {

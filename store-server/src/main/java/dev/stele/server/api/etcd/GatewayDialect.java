@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.etcd;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.StreamReadConstraints;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.stele.server.core.model.Bytes;
@@ -31,6 +25,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedSet;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The JSON of etcd's gateway: Protobuf's standard mapping, with the field names of the files. */
 final class GatewayDialect implements JsonDialect {
@@ -46,7 +47,7 @@ final class GatewayDialect implements JsonDialect {
                   .maxTokenCount(TOKENS_MAX)
                   .maxNestingDepth(DEPTH_MAX)
                   .build())
-          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
+          .disable(JsonFactory.Feature.CANONICALIZE_PROPERTY_NAMES)
           .build();
   private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
   private static final JsonFormat.Printer PRINTER =
@@ -137,22 +138,20 @@ final class GatewayDialect implements JsonDialect {
       Message.Builder request = prototype.newBuilderForType();
       PARSER.merge(text, request);
       return request.build();
-    } catch (IOException e) {
+    } catch (IOException | JacksonException e) {
       throw new RefusedException(
           Reason.INVALID_FIELD,
           "request",
           "the body is not a valid "
               + prototype.getDescriptorForType().getName()
               + ": "
-              + (e instanceof JsonProcessingException bad
-                  ? bad.getOriginalMessage()
-                  : e.getMessage()));
+              + (e instanceof JacksonException bad ? bad.getOriginalMessage() : e.getMessage()));
     }
   }
 
   /** {@link JsonFormat} itself is lenient, and ignores what follows the first value. */
   private static void checkSyntax(String text) throws IOException {
-    try (JsonParser parser = SYNTAX.createParser(text)) {
+    try (JsonParser parser = SYNTAX.createParser(ObjectReadContext.empty(), text)) {
       parser.nextToken();
       parser.skipChildren();
       if (parser.nextToken() != null) {

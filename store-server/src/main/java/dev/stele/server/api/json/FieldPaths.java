@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.fasterxml.jackson.core.JsonStreamContext;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.stele.proto.v1.Kinds;
@@ -12,6 +11,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import tools.jackson.core.TokenStreamContext;
 
 /** Names of fields, and paths such as {@code then[3].put.key}. */
 final class FieldPaths {
@@ -44,7 +44,7 @@ final class FieldPaths {
   }
 
   /** The path of a parser's position, below {@code root}. */
-  static String of(String root, JsonStreamContext position) {
+  static String of(String root, TokenStreamContext position) {
     if (position.inRoot()) {
       return root;
     }
@@ -52,7 +52,7 @@ final class FieldPaths {
     if (position.inArray()) {
       return position.hasCurrentIndex() ? parent + "[" + position.getCurrentIndex() + "]" : parent;
     }
-    return position.hasCurrentName() ? child(parent, position.getCurrentName()) : parent;
+    return position.hasCurrentName() ? child(parent, position.currentName()) : parent;
   }
 
   static String child(String parent, String name) {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -18,6 +15,9 @@ import dev.stele.server.core.model.KindNames;
 import java.io.IOException;
 import java.nio.CharBuffer;
 import java.util.Optional;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
 
 /**
  * The forms of a body in JSON: a built-in kind's message, the text of a permission, or a JSON
@@ -90,7 +90,7 @@ final class JsonBodies {
   }
 
   /** The bytes in {@code {"base64": "…"}}; empty if {@code json} has another form. */
-  static Optional<ByteString> unwrap(CharBuffer json) throws IOException, BadValue {
+  static Optional<ByteString> unwrap(CharBuffer json) throws BadValue {
     try {
       return wrapped(json).map(Scalars::base64);
     } catch (IllegalArgumentException e) {
@@ -98,19 +98,19 @@ final class JsonBodies {
     }
   }
 
-  private static Optional<String> wrapped(CharBuffer json) throws IOException {
+  private static Optional<String> wrapped(CharBuffer json) {
     try (JsonParser parser = JsonSyntax.parser(json)) {
-      if (parser.nextToken() != JsonToken.START_OBJECT || !BASE64.equals(parser.nextFieldName())) {
+      if (parser.nextToken() != JsonToken.START_OBJECT || !BASE64.equals(parser.nextName())) {
         return Optional.empty();
       }
-      String text = parser.nextTextValue();
+      String text = parser.nextStringValue();
       return Optional.ofNullable(parser.nextToken() == JsonToken.END_OBJECT ? text : null);
     }
   }
 
-  private static String string(CharBuffer json) throws IOException, BadValue {
+  private static String string(CharBuffer json) throws BadValue {
     try (JsonParser parser = JsonSyntax.parser(json)) {
-      String text = parser.nextTextValue();
+      String text = parser.nextStringValue();
       if (text == null) {
         throw new BadValue("must be a string in kind " + KindNames.AUTH);
       }
@@ -150,7 +150,7 @@ final class JsonBodies {
   }
 
   /** The document on one line; empty if {@code body} is not JSON, or would be read as base64. */
-  static Optional<String> asDocument(ByteString body) throws IOException {
+  static Optional<String> asDocument(ByteString body) {
     Optional<CharBuffer> text = asJson(body);
     if (text.isEmpty() || wrapped(text.get()).isPresent()) {
       return Optional.empty();
@@ -160,15 +160,15 @@ final class JsonBodies {
   }
 
   /** The text of {@code body}; empty unless it is one JSON value. */
-  static Optional<CharBuffer> asJson(ByteString body) throws IOException {
+  static Optional<CharBuffer> asJson(ByteString body) {
     Optional<CharBuffer> text = JsonSyntax.decode(body.asReadOnlyByteBuffer());
     return text.isPresent() && isOneValue(text.get()) ? text : Optional.empty();
   }
 
-  static boolean isOneValue(CharBuffer text) throws IOException {
+  static boolean isOneValue(CharBuffer text) {
     try (JsonParser parser = JsonSyntax.parser(text)) {
       return parser.nextToken() != null && parser.skipChildren().nextToken() == null;
-    } catch (JsonProcessingException e) {
+    } catch (JacksonException e) {
       return false;
     }
   }

@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.StreamReadConstraints;
-import com.fasterxml.jackson.core.StreamReadFeature;
-import com.fasterxml.jackson.core.StreamWriteFeature;
-import com.fasterxml.jackson.core.json.JsonWriteFeature;
-import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.PrettyPrinter;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.util.DefaultPrettyPrinter;
 
 /** Strict JSON: UTF-8 only, no name twice in an object, and bounded nesting. */
 final class JsonSyntax {
@@ -27,9 +30,8 @@ final class JsonSyntax {
           .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
           .disable(StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION)
           // The shared table of names would retain thousands of names that callers choose.
-          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
+          .disable(JsonFactory.Feature.CANONICALIZE_PROPERTY_NAMES)
           .disable(StreamWriteFeature.AUTO_CLOSE_TARGET)
-          .enable(JsonWriteFeature.COMBINE_UNICODE_SURROGATES_IN_UTF8)
           .build();
 
   private JsonSyntax() {}
@@ -52,12 +54,22 @@ final class JsonSyntax {
   }
 
   /** A parser of all of {@code text}, whose locations count from the start of {@code text}. */
-  static JsonParser parser(CharBuffer text) throws IOException {
+  static JsonParser parser(CharBuffer text) {
     return FACTORY.createParser(
-        text.array(), text.arrayOffset() + text.position(), text.remaining());
+        ObjectReadContext.empty(),
+        text.array(),
+        text.arrayOffset() + text.position(),
+        text.remaining());
   }
 
-  static JsonGenerator generator(OutputStream out) throws IOException {
-    return FACTORY.createGenerator(out);
+  static JsonGenerator generator(OutputStream out, boolean pretty) {
+    ObjectWriteContext context =
+        new ObjectWriteContext.Base() {
+          @Override
+          public @Nullable PrettyPrinter getPrettyPrinter() {
+            return pretty ? new DefaultPrettyPrinter() : null;
+          }
+        };
+    return FACTORY.createGenerator(context, out);
   }
 }

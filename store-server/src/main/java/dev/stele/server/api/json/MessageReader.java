@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.fasterxml.jackson.core.JsonLocation;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
@@ -19,6 +14,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.CharBuffer;
 import java.util.BitSet;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.TokenStreamLocation;
+import tools.jackson.core.exc.StreamConstraintsException;
 
 /**
  * Reads a message from JSON by its descriptor, without building a tree. It is stricter than
@@ -75,8 +75,8 @@ public final class MessageReader {
       throw FieldPaths.invalid(path(), e.getMessage());
     } catch (StreamConstraintsException e) {
       throw FieldPaths.invalid(root, "is beyond a limit of JSON: " + withoutSource(e));
-    } catch (JsonProcessingException e) {
-      JsonLocation at = parser.currentLocation();
+    } catch (JacksonException e) {
+      TokenStreamLocation at = parser.currentLocation();
       throw FieldPaths.invalid(
           path(),
           "is not valid JSON at line "
@@ -89,13 +89,13 @@ public final class MessageReader {
   }
 
   /** Jackson's message without the parts that name its own classes. */
-  private static String withoutSource(JsonProcessingException e) {
+  private static String withoutSource(JacksonException e) {
     return e.getOriginalMessage()
         .replaceAll(", from `[^`]*`|: enable `.*| \\((start marker|for \\w+ starting) at .*", "");
   }
 
   private String path() {
-    return FieldPaths.of(root, parser.getParsingContext());
+    return FieldPaths.of(root, parser.streamReadContext());
   }
 
   private Message message(Message.Builder message) throws IOException, BadValue {
@@ -194,30 +194,30 @@ public final class MessageReader {
     if (!fits) {
       throw Scalars.mismatch(field, actual());
     }
-    return Scalars.parse(field, parser.getText());
+    return Scalars.parse(field, parser.getString());
   }
 
-  private void require(JsonToken token, String expected) throws IOException, BadValue {
+  private void require(JsonToken token, String expected) throws BadValue {
     if (parser.currentToken() != token) {
       throw new BadValue("must be " + expected + ", but is " + actual());
     }
   }
 
-  private String actual() throws IOException {
+  private String actual() {
     return switch (parser.currentToken()) {
       case START_OBJECT -> "an object";
       case START_ARRAY -> "an array";
-      case VALUE_STRING -> Scalars.quoted(parser.getText());
+      case VALUE_STRING -> Scalars.quoted(parser.getString());
       case VALUE_NULL -> "null: omit a field to leave it unset";
-      default -> FieldPaths.shortened(parser.getText());
+      default -> FieldPaths.shortened(parser.getString());
     };
   }
 
   /** Checks the syntax of the current value, and returns its text. */
-  private CharBuffer skipValue() throws IOException {
+  private CharBuffer skipValue() {
     int start = (int) parser.currentTokenLocation().getCharOffset();
     if (parser.currentToken().isNumeric()) {
-      return text.slice(start, parser.getTextLength());
+      return text.slice(start, parser.getStringLength());
     }
     parser.skipChildren().finishToken();
     return text.slice(start, (int) parser.currentLocation().getCharOffset() - start);

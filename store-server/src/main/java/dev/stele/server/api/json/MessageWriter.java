@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -22,6 +21,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.exc.JacksonIOException;
 
 /**
  * Writes a message as one line of JSON, by its descriptor. Zeros and empty lists are written too,
@@ -45,9 +46,11 @@ public final class MessageWriter {
 
   /** The same, on many lines if {@code pretty}. */
   void write(Message message, boolean pretty, OutputStream bytes) throws IOException {
-    try (JsonGenerator out = JsonSyntax.generator(bytes)) {
-      message(message, false, pretty ? out.useDefaultPrettyPrinter() : out);
+    try (JsonGenerator out = JsonSyntax.generator(bytes, pretty)) {
+      message(message, false, out);
       out.writeRaw('\n');
+    } catch (JacksonIOException e) {
+      throw e.getCause();
     }
   }
 
@@ -62,7 +65,7 @@ public final class MessageWriter {
     return bytes.toString(StandardCharsets.UTF_8).stripTrailing();
   }
 
-  private void message(Message given, boolean keysOnly, JsonGenerator out) throws IOException {
+  private void message(Message given, boolean keysOnly, JsonGenerator out) {
     Message message = given instanceof WatchProblem problem ? withJsonNames(problem) : given;
     boolean listsKeys =
         (message instanceof ListResponse page && page.getKeysOnly())
@@ -75,11 +78,11 @@ public final class MessageWriter {
       Object value = message.getField(field);
       if (value instanceof ByteString body && Scalars.form(field) == JsonForm.JSON_FORM_BODY) {
         if (!lacksBody(message, keysOnly)) {
-          out.writeFieldName(field.getJsonName());
+          out.writeName(field.getJsonName());
           body(JsonBodies.kindOf(message), body, out);
         }
       } else {
-        out.writeFieldName(field.getJsonName());
+        out.writeName(field.getJsonName());
         field(field, value, listsKeys, out);
       }
     }
@@ -103,14 +106,13 @@ public final class MessageWriter {
         && (keysOnly || fact.getVersion() == 0);
   }
 
-  private void field(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out)
-      throws IOException {
+  private void field(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out) {
     if (field.isMapField()) {
       FieldDescriptor key = field.getMessageType().findFieldByName("key");
       FieldDescriptor mapped = field.getMessageType().findFieldByName("value");
       out.writeStartObject();
       for (Object entry : (List<?>) value) {
-        out.writeFieldName((String) ((Message) entry).getField(key));
+        out.writeName((String) ((Message) entry).getField(key));
         value(mapped, ((Message) entry).getField(mapped), keysOnly, out);
       }
       out.writeEndObject();
@@ -125,8 +127,7 @@ public final class MessageWriter {
     }
   }
 
-  private void value(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out)
-      throws IOException {
+  private void value(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out) {
     switch (field.getType()) {
       case MESSAGE -> message((Message) value, keysOnly, out);
       case STRING -> out.writeString((String) value);
@@ -143,7 +144,7 @@ public final class MessageWriter {
     }
   }
 
-  private static void constant(EnumValueDescriptor constant, JsonGenerator out) throws IOException {
+  private static void constant(EnumValueDescriptor constant, JsonGenerator out) {
     if (constant.getIndex() < 0) {
       out.writeNumber(constant.getNumber());
     } else {
@@ -151,8 +152,7 @@ public final class MessageWriter {
     }
   }
 
-  private static void bytes(FieldDescriptor field, ByteString bytes, JsonGenerator out)
-      throws IOException {
+  private static void bytes(FieldDescriptor field, ByteString bytes, JsonGenerator out) {
     if (Scalars.form(field) == JsonForm.JSON_FORM_TEXT) {
       utf8(bytes, out);
     } else {
@@ -160,7 +160,7 @@ public final class MessageWriter {
     }
   }
 
-  private static void utf8(ByteString text, JsonGenerator out) throws IOException {
+  private static void utf8(ByteString text, JsonGenerator out) {
     if (text.isValidUtf8()) {
       out.writeString(text.toStringUtf8());
     } else {
@@ -168,7 +168,7 @@ public final class MessageWriter {
     }
   }
 
-  private void body(String kind, ByteString body, JsonGenerator out) throws IOException {
+  private void body(String kind, ByteString body, JsonGenerator out) {
     if (kind.equals(KindNames.AUTH)) {
       utf8(body, out);
       return;
@@ -188,9 +188,9 @@ public final class MessageWriter {
     }
   }
 
-  private static void wrapped(ByteString bytes, JsonGenerator out) throws IOException {
+  private static void wrapped(ByteString bytes, JsonGenerator out) {
     out.writeStartObject();
-    out.writeBinaryField(JsonBodies.BASE64, bytes.toByteArray());
+    out.writeBinaryProperty(JsonBodies.BASE64, bytes.toByteArray());
     out.writeEndObject();
   }
 }

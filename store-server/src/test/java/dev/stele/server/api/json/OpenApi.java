@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumDescriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
@@ -23,6 +20,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Writes the OpenAPI 3.1 description of the JSON API from the descriptors and their comments. */
 final class OpenApi {
@@ -137,7 +137,7 @@ final class OpenApi {
     operation.put("description", "See \"Keys as resources\" in docs/reference/json-api.md.");
     ArrayNode parameters = operation.withArray("parameters");
     parameters("", facts.findMethodByName(withPrefix).getInputType(), parameters);
-    parameters.removeIf(it -> it.path("name").asText().matches("key|body|prefix|range\\..*"));
+    parameters.removeIf(it -> it.path("name").asString().matches("key|body|prefix|range\\..*"));
     for (String name : (query + " " + headers).split(" ", -1)) {
       parameters
           .addObject()

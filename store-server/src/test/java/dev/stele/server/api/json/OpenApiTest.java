@@ -3,14 +3,14 @@ package dev.stele.server.api.json;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.util.DefaultIndenter;
-import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
-import com.fasterxml.jackson.core.util.Separators;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.server.GeneratedFile;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
+import tools.jackson.core.util.DefaultIndenter;
+import tools.jackson.core.util.DefaultPrettyPrinter;
+import tools.jackson.core.util.Separators;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** The CLI's {@code OpenApiIT} validates the file, and generates a client from it. */
 final class OpenApiTest {
@@ -19,11 +19,11 @@ final class OpenApiTest {
     DefaultPrettyPrinter layout =
         new DefaultPrettyPrinter(
                 Separators.createDefaultInstance()
-                    .withObjectFieldValueSpacing(Separators.Spacing.AFTER))
+                    .withObjectNameValueSpacing(Separators.Spacing.AFTER))
             .withObjectIndenter(new DefaultIndenter("  ", "\n"));
     GeneratedFile.assertCurrent(
         "store-server/src/main/resources/dev/stele/server/api/json/openapi.json",
-        new ObjectMapper().writer(layout).writeValueAsString(document()) + "\n");
+        new ObjectMapper().writer().with(layout).writeValueAsString(document()) + "\n");
   }
 
   @Test
@@ -32,9 +32,9 @@ final class OpenApiTest {
     assertThat(paths)
         .hasSize(JsonRoutes.ALL.size() + 1)
         .allSatisfy(path ->
-            assertThat(path.path(path.has("post") ? "post" : "get").path("description").asText())
+            assertThat(path.path(path.has("post") ? "post" : "get").path("description").asString())
                 .endsWith("."));
-    assertThat(paths.get("/v1/leases/acquire").at("/post/description").asText())
+    assertThat(paths.get("/v1/leases/acquire").at("/post/description").asString())
         .contains("`waitMillis`");
   }
 

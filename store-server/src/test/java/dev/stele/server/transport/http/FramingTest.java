@@ -4,8 +4,6 @@ package dev.stele.server.transport.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.ApiSettings;
@@ -22,6 +20,8 @@ import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Requests are found wherever the network splits them, and garbage gets a typed refusal. */
 final class FramingTest {

@@ -154,7 +154,7 @@ final class EverydayCommandsTest {
     String token =
         Json.read(cli.ok("lease", "acquire", "owner", "--ttl", "1h", "-o", "json"))
             .get("token")
-            .asText();
+            .asString();
     cli.ok("put", "/bound", "{}", "--lease", "owner:" + token);
     cli.ok("lease", "handover", "owner", "--token", token, "--to", "next");
     cli.environment.put("EDITOR", "echo '{\"a\":1}' >");

@@ -6,7 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.Cli;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.ExitCode;
@@ -37,6 +36,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** Bodies come back byte for byte, through export and import and through the JSON of commands. */
 @Tag("integration")
@@ -171,7 +171,7 @@ final class ExportImportTest {
       Map<String, String> before = bodies(to, kind + "/");
       String listed = ok(target, "", "list " + kind + "/ -o json");
       for (JsonNode fact : Json.read(listed).get("facts")) {
-        String key = fact.get("key").textValue();
+        String key = fact.get("key").stringValue();
         String body = Json.write(fact.get("body"));
         ok(
             target,

@@ -5,7 +5,6 @@ import static dev.stele.cli.command.fact.RevertCli.printed;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Keys;
@@ -46,6 +45,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import tools.jackson.databind.JsonNode;
 
 /** Reverts of generated histories. Set {@code revert.seed} and {@code revert.seeds} for others. */
 @Tag("integration")
@@ -112,7 +112,7 @@ final class RevertPropertyTest {
     scenario.assertAtTarget(after, skipped);
     JsonNode result = Json.read(real.out());
     if (!changed.isEmpty()) {
-      Result undo = cli.run(result.get("undo").asText().replaceFirst("stele ", "") + " --yes");
+      Result undo = cli.run(result.get("undo").asString().replaceFirst("stele ", "") + " --yes");
       assertThat(undo.code()).as(undo.err()).isZero();
       assertThat(differing(state(), before)).as("not undone").isEmpty();
     }
@@ -341,8 +341,8 @@ final class RevertPropertyTest {
     Set<String> keys(JsonNode steps, boolean skipped) {
       Set<String> keys = new TreeSet<>();
       for (JsonNode step : steps) {
-        if (step.path("action").asText().equals("skip") == skipped) {
-          String key = step.get("key").asText();
+        if (step.path("action").asString().equals("skip") == skipped) {
+          String key = step.get("key").asString();
           keys.add(isEtcd ? "stele-etcd/=" + key.replace("/", "/=") : key);
         }
       }

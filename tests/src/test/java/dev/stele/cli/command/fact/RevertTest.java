@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.exceptionfactory.jagged.x25519.X25519KeyPairGenerator;
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.Moment;
@@ -63,6 +62,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** Times, diff and revert against a real node. */
 @Tag("integration")
@@ -257,9 +257,9 @@ final class RevertTest {
     String damaged = ok("export app/small/");
     JsonNode changes = Json.read(ok("diff app/small/ -o json --since " + then)).get("changes");
     assertThat(changes)
-        .extracting(change -> change.get("type").asText())
+        .extracting(change -> change.get("type").asString())
         .containsExactly("updated", "created", "deleted");
-    assertThat(changes).allMatch(change -> change.get("time").asText().compareTo(then) > 0);
+    assertThat(changes).allMatch(change -> change.get("time").asString().compareTo(then) > 0);
     assertThat(ok("diff app/small/ --since " + then)).contains("  - \"old\"", "3 keys differ");
 
     String revert = "revert app/small/ --to " + then;
@@ -279,7 +279,7 @@ final class RevertTest {
     assertThat(ok("export app/small/")).isEqualTo(before);
     long revision = done.get("revision").asLong();
     String undo = "revert app/small/ --to " + (revision - 1) + " --until " + revision + endpoints;
-    assertThat(done.get("undo").asText()).isEqualTo("stele " + undo);
+    assertThat(done.get("undo").asString()).isEqualTo("stele " + undo);
     assertThat(ok(revert)).contains("nothing to revert");
     ok(undo + " --yes");
     assertThat(ok("export app/small/")).isEqualTo(damaged);
@@ -434,7 +434,7 @@ final class RevertTest {
     long then = put("app/mark", "").modRevision();
     List<String> keys = List.of("stele-etcd/=/=bin/=~fe", "stele-etcd/=/=bin/=~ff");
     keys.forEach(key -> put(key, "new"));
-    assertThat(Json.read(ok("revert /bin/ --yes -o json --to " + then)).findValuesAsText("key"))
+    assertThat(Json.read(ok("revert /bin/ --yes -o json --to " + then)).findValuesAsString("key"))
         .isEqualTo(keys);
     assertThat(keys).allMatch(key -> get(key).equals("absent"));
   }

@@ -3,7 +3,6 @@ package dev.stele.cli.command.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.management.ThreadMXBean;
 import dev.stele.cli.Cli;
 import dev.stele.cli.CliRun.Result;
@@ -44,6 +43,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import tools.jackson.databind.JsonNode;
 
 /** Files for other programs, written from published snapshots while no store is there. */
 @Tag("integration")
@@ -126,7 +126,7 @@ final class ReplicaRunCommandTest {
     assertThat(run("--to-dir", "facts").out()).isEqualTo("revision 10: 2 facts\n");
     assertThat(files("facts"))
         .containsExactly("settings/a.json", "settings/b/c.json", "status.json");
-    assertThat(json("facts/settings/a.json").path("key").asText()).isEqualTo("settings/a");
+    assertThat(json("facts/settings/a.json").path("key").asString()).isEqualTo("settings/a");
     assertThat(json("facts/status.json").path("revision").asLong()).isEqualTo(10);
     assertThat(json("facts/status.json").path("ageMillis").isIntegralNumber()).isTrue();
 
@@ -208,7 +208,7 @@ final class ReplicaRunCommandTest {
     assertThat(file.path("epoch").asLong()).isEqualTo(1);
     assertThat(file.path("facts")).hasSize(2);
     assertThat(file.path("facts").path(1).path("body").path("r").asLong()).isEqualTo(10);
-    assertThat(json("facts.json.status").path("source").asText()).isEqualTo("SNAPSHOT");
+    assertThat(json("facts.json.status").path("source").asString()).isEqualTo("SNAPSHOT");
   }
 
   @Test
@@ -232,7 +232,7 @@ final class ReplicaRunCommandTest {
     assertThat(run("--to-file", "facts.json", "--cache", "cache").code()).isZero();
     assertThat(files("cache")).hasSize(1);
     assertThat(run("--to-file", "facts.json", "--cache", "cache").code()).isZero();
-    assertThat(json("facts.json.status").path("source").asText()).isEqualTo("DISK_COPY");
+    assertThat(json("facts.json.status").path("source").asString()).isEqualTo("DISK_COPY");
   }
 
   @Test

@@ -141,7 +141,7 @@ final class EncryptedBackupTest {
     String out =
         succeeds("snapshot restore " + file + " --identity own.key -o json --data data-" + file);
     assertThat(Json.read(out).get("facts").asInt()).isGreaterThanOrEqualTo(FACTS);
-    return Json.read(out).get("hash").asText();
+    return Json.read(out).get("hash").asString();
   }
 
   @ParameterizedTest
