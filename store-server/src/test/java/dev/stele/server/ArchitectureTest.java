@@ -12,7 +12,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget.CodeUnitAccessTarget;
-import com.tngtech.archunit.core.domain.InstanceofCheck;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
@@ -32,9 +31,16 @@ import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.request.RequestLayer;
 import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.classfile.ClassFile;
+import java.lang.classfile.constantpool.ClassEntry;
+import java.lang.classfile.constantpool.InvokeDynamicEntry;
+import java.lang.classfile.constantpool.PoolEntry;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -432,11 +438,13 @@ final class ArchitectureTest {
 
   /** Commands declare what others need to know, so a new one cannot fall through a chain. */
   @ArchTest
-  static void noClassTestsForSeveralCommands(JavaClasses classes) {
+  static void noClassTestsForSeveralCommands(JavaClasses classes) throws IOException {
     Map<String, Set<String>> tested = new TreeMap<>();
     for (JavaClass type : classes) {
-      for (InstanceofCheck check : type.getInstanceofChecks()) {
-        JavaClass target = check.getRawType();
+      List<JavaClass> targets = new ArrayList<>();
+      type.getInstanceofChecks().forEach(check -> targets.add(check.getRawType()));
+      switchLabels(type).stream().filter(classes::contain).map(classes::get).forEach(targets::add);
+      for (JavaClass target : targets) {
         boolean isWrapper =
             target.isEquivalentTo(CallerCommand.class)
                 || target.isEquivalentTo(IdempotentWrite.class);
@@ -450,6 +458,23 @@ final class ArchitectureTest {
     assertThat(tested)
         .isNotEmpty()
         .allSatisfy((file, commands) -> assertThat(commands).as(file).hasSize(1));
+  }
+
+  /** The types in a class's pattern switches. ArchUnit does not read these bootstrap arguments. */
+  private static List<String> switchLabels(JavaClass type) throws IOException {
+    List<String> labels = new ArrayList<>();
+    try (InputStream in = type.getSource().orElseThrow().getUri().toURL().openStream()) {
+      for (PoolEntry entry : ClassFile.of().parse(in.readAllBytes()).constantPool()) {
+        if (entry instanceof InvokeDynamicEntry site && site.name().equalsString("typeSwitch")) {
+          for (PoolEntry argument : site.bootstrap().arguments()) {
+            if (argument instanceof ClassEntry label) {
+              labels.add(label.asInternalName().replace('/', '.'));
+            }
+          }
+        }
+      }
+    }
+    return labels;
   }
 
   private static ArchRule nothingIn(String home, String... strangers) {

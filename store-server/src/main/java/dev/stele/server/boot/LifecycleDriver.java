@@ -351,61 +351,66 @@ final class LifecycleDriver implements Lifecycle {
   }
 
   private void perform(Effect effect) throws IOException, InterruptedException {
-    if (effect instanceof Effect.Exit exit) {
-      exit(exit.cause());
-    } else if (effect instanceof Effect.Refuse refuse) {
-      refuse(refuse.reason(), refuse.objection());
-    } else if (directory.isExchanged()) {
-      report(new Event.Exchanged());
-    } else if (effect instanceof Effect.SaveDamage save) {
-      saveDamage(save.damage());
-    } else if (effect instanceof Effect.SaveHeard heard) {
-      loaded.founders().heard(heard.founders());
-    } else if (effect instanceof Effect.Save save) {
-      save(save);
-    } else if (!(current.get() instanceof State.Stopped)) {
-      performWhileRunning(effect);
-    }
-  }
-
-  private void performWhileRunning(Effect effect) throws IOException, InterruptedException {
-    if (effect instanceof Effect.Load) {
-      load();
-    } else if (effect instanceof Effect.Open) {
-      openComponents();
-    } else if (effect instanceof Effect.Close close) {
-      knownNodes = nodesOf(node.last().consensus());
-      peers.close();
-      node.close(close.transfersLeadership());
-    } else if (effect instanceof Effect.AdmitClients) {
-      node.whileOpen(open -> open.admitClients().run());
-    } else if (effect instanceof Effect.AskConsent ask) {
-      askConsent(ask.reason());
-    } else if (effect instanceof Effect.SetAside setAside) {
-      directory.setAside(setAside.damage());
-      unsaved = null;
-      LOG.atWarn()
-          .addKeyValue("node", config.node().id())
-          .log(
-              "set the data in {} aside, in order to rejoin: {}",
-              directory.notes(),
-              setAside.damage().cause());
-    } else if (node.isOpen() && node.last().consensus() instanceof ConsensusNode consensus) {
-      repeat((Effect.Repeated) effect, consensus);
+    // The order matters: each guard holds back the effects below it.
+    switch (effect) {
+      case Effect.Exit exit -> exit(exit.cause());
+      case Effect.Refuse refuse -> refuse(refuse.reason(), refuse.objection());
+      case Effect _ when directory.isExchanged() -> report(new Event.Exchanged());
+      case Effect.SaveDamage save -> saveDamage(save.damage());
+      case Effect.SaveHeard heard -> loaded.founders().heard(heard.founders());
+      case Effect.Save save -> save(save);
+      case Effect _ when current.get() instanceof State.Stopped -> {}
+      case Effect.Load _ -> load();
+      case Effect.Open _ -> openComponents();
+      case Effect.Close close -> {
+        knownNodes = nodesOf(node.last().consensus());
+        peers.close();
+        node.close(close.transfersLeadership());
+      }
+      case Effect.AdmitClients _ -> node.whileOpen(open -> open.admitClients().run());
+      case Effect.AskConsent ask -> askConsent(ask.reason());
+      case Effect.SetAside setAside -> {
+        directory.setAside(setAside.damage());
+        unsaved = null;
+        LOG.atWarn()
+            .addKeyValue("node", config.node().id())
+            .log(
+                "set the data in {} aside, in order to rejoin: {}",
+                directory.notes(),
+                setAside.damage().cause());
+      }
+      case Effect.Repeated repeated -> {
+        if (node.isOpen() && node.last().consensus() instanceof ConsensusNode consensus) {
+          repeat(repeated, consensus);
+        }
+      }
     }
   }
 
   private void repeat(Effect.Repeated effect, ConsensusNode consensus) throws InterruptedException {
-    if (effect instanceof Effect.Survey && isDue(Effect.Survey.class, surveyPause.plus(TICK))) {
-      surveyPause = Collections.min(List.of(surveyPause.plus(TICK), SURVEY_PAUSE_MAX.minus(TICK)));
-      report(peers.survey(node.last().requests().context()));
-    } else if (effect instanceof Effect.AskPeers && isDue(Effect.AskPeers.class, ASK_PEERS_EVERY)) {
-      consensus.place().askPeers();
-    } else if (effect instanceof Effect.ClaimPlace
-        && isDue(Effect.ClaimPlace.class, ASK_PEERS_EVERY)) {
-      consensus.claim().send();
-    } else if (effect instanceof Effect.Renounce && isDue(Effect.Renounce.class, RENOUNCE_EVERY)) {
-      consensus.candidacy().renounce();
+    switch (effect) {
+      case Effect.Survey _ -> {
+        if (isDue(Effect.Survey.class, surveyPause.plus(TICK))) {
+          surveyPause =
+              Collections.min(List.of(surveyPause.plus(TICK), SURVEY_PAUSE_MAX.minus(TICK)));
+          report(peers.survey(node.last().requests().context()));
+        }
+      }
+      case Effect.AskPeers _ -> {
+        if (isDue(Effect.AskPeers.class, ASK_PEERS_EVERY)) {
+          consensus.place().askPeers();
+        }
+      }
+      case Effect.ClaimPlace _ -> {
+        if (isDue(Effect.ClaimPlace.class, ASK_PEERS_EVERY)) {
+          consensus.claim().send();
+        }
+      }
+      case Effect.Renounce _ -> {
+        if (isDue(Effect.Renounce.class, RENOUNCE_EVERY)) {
+          consensus.candidacy().renounce();
+        }
+      }
     }
   }
 

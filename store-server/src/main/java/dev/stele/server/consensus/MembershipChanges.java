@@ -228,10 +228,6 @@ final class MembershipChanges {
           : later(waiter, "a membership change is in progress", 0);
     }
     Step step = next(waiter, now);
-    if (step instanceof Finished) {
-      joins.finished(waiter.change);
-      return Optional.of(new Done());
-    }
     Optional<NodeAddress> learner = promoted(waiter.change, step, now);
     if (learner.isPresent()
         && !joins
@@ -240,19 +236,18 @@ final class MembershipChanges {
             .isCaughtUp()) {
       return catchingUp(waiter, learner.get().id(), now);
     }
-
-    if (step instanceof Wait wait) {
-      return later(waiter, wait.why(), wait.lagEntries());
-    }
-    if (step instanceof Refuse refuse) {
-      return refuse.mayPass() ? refusedAfterGrace(waiter, refuse.refusal(), 0) : refused(refuse);
-    }
-    if (step instanceof HandOver handOver) {
-      return handOver(waiter, handOver);
-    }
-    return step instanceof Readdress move
-        ? move(waiter, now, move.node())
-        : configure(waiter, now, (Configure) step);
+    return switch (step) {
+      case Finished _ -> {
+        joins.finished(waiter.change);
+        yield Optional.of(new Done());
+      }
+      case Wait wait -> later(waiter, wait.why(), wait.lagEntries());
+      case Refuse refuse ->
+          refuse.mayPass() ? refusedAfterGrace(waiter, refuse.refusal(), 0) : refused(refuse);
+      case HandOver handOver -> handOver(waiter, handOver);
+      case Readdress move -> move(waiter, now, move.node());
+      case Configure configure -> configure(waiter, now, configure);
+    };
   }
 
   private static Step next(Waiter waiter, Situation now) {
@@ -329,8 +324,13 @@ final class MembershipChanges {
 
   /** The learner that {@code change} waits for, or is about to promote. */
   private static Optional<NodeAddress> promoted(Change change, Step step, Situation now) {
-    boolean adds = step instanceof Configure configure && configure.newcomer().isPresent();
-    return change instanceof Remove || change instanceof Move || step instanceof Refuse || adds
+    boolean mayPromote =
+        switch (step) {
+          case Finished _, Refuse _ -> false;
+          case Configure configure -> configure.newcomer().isEmpty();
+          case Wait _, HandOver _, Readdress _ -> true;
+        };
+    return change instanceof Remove || change instanceof Move || !mayPromote
         ? Optional.empty()
         : now.members().learners().stream().filter(node -> node.id().equals(change.id())).findAny();
   }

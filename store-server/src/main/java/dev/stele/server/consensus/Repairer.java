@@ -256,28 +256,31 @@ final class Repairer implements Membership.Repairs {
     }
     Repair repair = request.repair();
     running = null;
-    if (outcome instanceof Membership.Done) {
-      LOG.atInfo()
-          .addKeyValue("node", setup.identity().memberId())
-          .log("{} has rejoined as incarnation {}", repair.id(), repair.incarnation());
-    } else if (outcome instanceof Refused refused
-        && refused.reason() != Reason.LIMIT_REACHED
-        && refused.reason() != Reason.NOT_LEADER) {
-      Pause last = pauses.get(repair.id());
-      Duration length =
-          last == null || !last.request().equals(request)
-              ? FIRST_PAUSE
-              : Collections.min(List.of(last.length().multipliedBy(2), LONGEST_PAUSE));
-      pauses.put(
-          repair.id(),
-          new Pause(request, length, ticker.nanos() + length.toNanos(), refused.message()));
-      LOG.atWarn()
-          .addKeyValue("node", setup.identity().memberId())
-          .log(
-              "cannot repair {}; retrying in {} s: {}",
-              repair.id(),
-              length.toSeconds(),
-              refused.message());
+    switch (outcome) {
+      case Membership.Done _ ->
+          LOG.atInfo()
+              .addKeyValue("node", setup.identity().memberId())
+              .log("{} has rejoined as incarnation {}", repair.id(), repair.incarnation());
+      case Refused refused
+          when refused.reason() != Reason.LIMIT_REACHED
+              && refused.reason() != Reason.NOT_LEADER -> {
+        Pause last = pauses.get(repair.id());
+        Duration length =
+            last == null || !last.request().equals(request)
+                ? FIRST_PAUSE
+                : Collections.min(List.of(last.length().multipliedBy(2), LONGEST_PAUSE));
+        pauses.put(
+            repair.id(),
+            new Pause(request, length, ticker.nanos() + length.toNanos(), refused.message()));
+        LOG.atWarn()
+            .addKeyValue("node", setup.identity().memberId())
+            .log(
+                "cannot repair {}; retrying in {} s: {}",
+                repair.id(),
+                length.toSeconds(),
+                refused.message());
+      }
+      case Refused _, Membership.Waiting _ -> {}
     }
   }
 

@@ -102,13 +102,11 @@ public final class GuardedPage implements Route.Resource {
     return tokens
         .caller(token.get(), from, context.ticker().nanos() + TOKEN_TIMEOUT.toNanos())
         .thenCompose(shown ->
-            shown instanceof TokenCallers.Refused refused
-                ? refuse(refused.failure())
-                : show(
-                    head,
-                    shown instanceof TokenCallers.Known known
-                        ? known.caller()
-                        : head.connection().client().caller()));
+            switch (shown) {
+              case TokenCallers.Refused refused -> refuse(refused.failure());
+              case TokenCallers.Known known -> show(head, known.caller());
+              case TokenCallers.Ignored _ -> show(head, head.connection().client().caller());
+            });
   }
 
   private static CompletableFuture<Reply> refuse(Failure failure) {

@@ -114,20 +114,24 @@ final class LeaseExpirations {
     if (!leases.contains(held)) {
       return;
     }
-    if (outcome instanceof Decided decided && isOver(decided)) {
-      ended.accept(held);
-    } else if (outcome instanceof Unknown unknown) {
-      if (!held.isEndUnknown()) {
-        notes.endUnknown(leases.lease(held), unknown.message());
+    switch (outcome) {
+      case Decided decided when isOver(decided) -> ended.accept(held);
+      case Unknown unknown -> {
+        if (!held.isEndUnknown()) {
+          notes.endUnknown(leases.lease(held), unknown.message());
+        }
+        held.setEndUnknown();
+        leases.schedule(held, time.now() + timings.retryNanos());
       }
-      held.setEndUnknown();
-      leases.schedule(held, time.now() + timings.retryNanos());
-    } else if (held.isEndUnknown()) {
-      // This proposal did nothing, but an earlier one may still take effect.
-      leases.schedule(held, time.now() + timings.retryNanos());
-    } else {
-      held.reopen();
-      reopened.accept(held);
+      case Decided _, Proposal.NotProposed _ -> {
+        if (held.isEndUnknown()) {
+          // This proposal did nothing, but an earlier one may still take effect.
+          leases.schedule(held, time.now() + timings.retryNanos());
+        } else {
+          held.reopen();
+          reopened.accept(held);
+        }
+      }
     }
   }
 

@@ -463,10 +463,10 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     }
 
     void answered(Renewal answer) {
-      if (answer instanceof Renewal.Renewed) {
-        renewed.increment();
-      } else {
-        (answer instanceof Renewal.Lost ? refused : notConfirmed).increment();
+      switch (answer) {
+        case Renewal.Renewed _ -> renewed.increment();
+        case Renewal.Lost _ -> refused.increment();
+        case Renewal.NotConfirmed _ -> notConfirmed.increment();
       }
     }
 

@@ -118,13 +118,15 @@ final class LeaseRenewals {
     List<PendingRenewal> renewals = inRound.takeAll();
     List<GrantedLease> due = dueInRound;
     dueInRound = List.of();
-    // The round may have started in one term of this node and ended in another one.
-    if (confirmation instanceof Leads leads && leads.term() == term) {
-      roundConfirmed.roundConfirmed(renewals, due);
-      return;
-    }
-    if (confirmation instanceof Unconfirmed why) {
-      notConfirmed = new Renewal.NotConfirmed(why.reason(), why.message());
+    switch (confirmation) {
+      case Leads leads -> {
+        // The round may have started in one term of this node and ended in another one.
+        if (leads.term() == term) {
+          roundConfirmed.roundConfirmed(renewals, due);
+          return;
+        }
+      }
+      case Unconfirmed why -> notConfirmed = new Renewal.NotConfirmed(why.reason(), why.message());
     }
     resting = true;
     renewals.forEach(waiting::add);

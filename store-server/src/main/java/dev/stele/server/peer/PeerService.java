@@ -77,16 +77,17 @@ public final class PeerService {
   }
 
   private CallResult<ConfirmedIndexResponse> answer(PeerQueries.IndexAnswer answer) {
-    if (answer instanceof PeerQueries.NotConfirmed no) {
-      return new CallResult.Failed<>(Failure.of(no.reason(), no.message()));
-    }
-    PeerQueries.ConfirmedIndex confirmed = (PeerQueries.ConfirmedIndex) answer;
-    return new CallResult.Given<>(
-        ConfirmedIndexResponse.newBuilder()
-            .setMember(context.selfId())
-            .setTerm(confirmed.term())
-            .setIndex(confirmed.index())
-            .build());
+    return switch (answer) {
+      case PeerQueries.NotConfirmed no ->
+          new CallResult.Failed<>(Failure.of(no.reason(), no.message()));
+      case PeerQueries.ConfirmedIndex confirmed ->
+          new CallResult.Given<>(
+              ConfirmedIndexResponse.newBuilder()
+                  .setMember(context.selfId())
+                  .setTerm(confirmed.term())
+                  .setIndex(confirmed.index())
+                  .build());
+    };
   }
 
   public CompletableFuture<CallResult<NodeResponse>> node(Call call, NodeRequest request) {
@@ -123,14 +124,12 @@ public final class PeerService {
   }
 
   private static StateHashResponse message(PeerQueries.HashAnswer answer) {
-    if (answer instanceof PeerQueries.HashUnknown unknown) {
-      return StateHashResponse.newBuilder().setDetail(unknown.why()).build();
-    }
-    PeerQueries.StateHash known = (PeerQueries.StateHash) answer;
-    return StateHashResponse.newBuilder()
-        .setHash(known.hash())
-        .setRevision(known.revision())
-        .build();
+    return switch (answer) {
+      case PeerQueries.HashUnknown(String why) ->
+          StateHashResponse.newBuilder().setDetail(why).build();
+      case PeerQueries.StateHash(long revision, long hash) ->
+          StateHashResponse.newBuilder().setHash(hash).setRevision(revision).build();
+    };
   }
 
   /** Returns the cluster that this node belongs to, and that cluster's nodes. */

@@ -25,17 +25,16 @@ public final class AdminLog {
 
   /** Logs a completed membership change. */
   public static void changed(Principal caller, Membership.Change change) {
-    if (change instanceof Membership.Add add) {
-      log(caller, "add node " + add.id() + " at " + add.node().api());
-    } else if (change instanceof Membership.Move move) {
-      log(caller, "move node " + move.id() + " to " + move.node().api());
-    } else if (change instanceof Membership.Promote) {
-      log(caller, "promote node " + change.id());
-    } else if (change instanceof Membership.Remove) {
-      log(caller, "remove node " + change.id());
-    } else {
-      log(caller, "make node " + change.id() + " the leader");
-    }
+    log(
+        caller,
+        switch (change) {
+          case Membership.Add add -> "add node " + add.id() + " at " + add.node().api();
+          case Membership.Move move -> "move node " + move.id() + " to " + move.node().api();
+          case Membership.Promote _ -> "promote node " + change.id();
+          case Membership.Remove _ -> "remove node " + change.id();
+          case Membership.Repair _ -> "repair node " + change.id();
+          case Membership.Transfer _ -> "make node " + change.id() + " the leader";
+        });
   }
 
   /**

@@ -115,11 +115,9 @@ public final class LeaderCall<R> implements Runnable {
             ? forwardUntilDeposed(leader)
             : call.request().<R>forward(call, leader),
         forwarded -> {
-          if (forwarded instanceof Forwarded.Answered<R> answered) {
-            leaderAnswered(answered.answer());
-          } else if (forwarded instanceof Forwarded.NotSent<R> not) {
-
-            findLeaderAgain(not.message());
+          switch (forwarded) {
+            case Forwarded.Answered<R> answered -> leaderAnswered(answered.answer());
+            case Forwarded.NotSent<R> not -> findLeaderAgain(not.message());
           }
         });
   }

@@ -151,20 +151,19 @@ public final class ReadExecutor {
   }
 
   private CompletableFuture<ReadIndex.Admission> admission(Call call, ReadConsistency consistency) {
-    if (consistency instanceof ReadConsistency.Linearizable) {
-      return context.readIndex().linearizable(call.deadlineNanos());
-    }
-    if (consistency instanceof ReadConsistency.AtLeast atLeast) {
-      return context.readIndex().atLeast(atLeast.revision(), call.deadlineNanos());
-    }
-    if (consistency instanceof ReadConsistency.At at
-        && at.revision() > context.store().meta().revision()) {
+    return switch (consistency) {
+      case ReadConsistency.Linearizable _ -> context.readIndex().linearizable(call.deadlineNanos());
+      case ReadConsistency.AtLeast atLeast ->
+          context.readIndex().atLeast(atLeast.revision(), call.deadlineNanos());
       // History that this node has applied is immutable. Only a later revision needs a quorum check
       // to learn whether it exists.
-      return context.readIndex().linearizable(call.deadlineNanos());
-    }
-    context.readIndex().readLocally();
-    return CompletableFuture.completedFuture(new ReadIndex.Admitted());
+      case ReadConsistency.At at when at.revision() > context.store().meta().revision() ->
+          context.readIndex().linearizable(call.deadlineNanos());
+      case ReadConsistency.At _, ReadConsistency.Local _ -> {
+        context.readIndex().readLocally();
+        yield CompletableFuture.completedFuture(new ReadIndex.Admitted());
+      }
+    };
   }
 
   /** A read that is served alone; the others are in a {@link ReadBatch}. */
@@ -352,14 +351,20 @@ public final class ReadExecutor {
     /** Answers with {@code read} once the store is as fresh as asked; never blocks. */
     public <R> CompletableFuture<CallResult<R>> read(
         Call call, ReadConsistency consistency, SnapshotRead<R> read) {
-      boolean isLinearizable = consistency instanceof ReadConsistency.Linearizable;
-      if (!isLinearizable && !(consistency instanceof ReadConsistency.Local)) {
-        return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)));
-      }
-
-      BatchedRead<R> added = new BatchedRead<>(call, read);
-      (isLinearizable ? linearizable : local).add(added);
-      return added;
+      return switch (consistency) {
+        case ReadConsistency.Linearizable _ -> {
+          BatchedRead<R> added = new BatchedRead<>(call, read);
+          linearizable.add(added);
+          yield added;
+        }
+        case ReadConsistency.Local _ -> {
+          BatchedRead<R> added = new BatchedRead<>(call, read);
+          local.add(added);
+          yield added;
+        }
+        case ReadConsistency.AtLeast _, ReadConsistency.At _ ->
+            begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)));
+      };
     }
 
     /** Starts the reads. No more may be added. */

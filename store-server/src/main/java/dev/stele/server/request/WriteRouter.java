@@ -312,20 +312,26 @@ public final class WriteRouter {
 
     private void checked(Verdict verdict) {
       replaysOnly = verdict instanceof Verdict.Refused;
-      if (verdict instanceof Verdict.OverBudget over) {
-        unreserve.run();
-        leaderCall.fail(
-            Failure.of(over.reason(), over.field(), over.message()).retryAfter(over.retryAfter()));
-      } else if (verdict instanceof Verdict.Refused && state == State.CHECKING) {
-        enter(State.RECHECKING);
-      } else if (verdict instanceof Verdict.Refused refused && !wasDecided()) {
-        unreserve.run();
-        leaderCall.complete(answer.apply(refused.refusal()));
-      } else if (gate.isEmpty()) {
-        enter(State.PROPOSING);
-      } else {
-        State waiting = command instanceof IdempotentWrite ? State.DEDUPLICATING : State.GATED;
-        gate.get().tryPermit(call).ifPresentOrElse(this::granted, () -> enter(waiting));
+      switch (verdict) {
+        case Verdict.OverBudget over -> {
+          unreserve.run();
+          leaderCall.fail(
+              Failure.of(over.reason(), over.field(), over.message())
+                  .retryAfter(over.retryAfter()));
+        }
+        case Verdict.Refused _ when state == State.CHECKING -> enter(State.RECHECKING);
+        case Verdict.Refused refused when !wasDecided() -> {
+          unreserve.run();
+          leaderCall.complete(answer.apply(refused.refusal()));
+        }
+        case Verdict.Refused _, Verdict.Admitted _ -> {
+          if (gate.isEmpty()) {
+            enter(State.PROPOSING);
+          } else {
+            State waiting = command instanceof IdempotentWrite ? State.DEDUPLICATING : State.GATED;
+            gate.get().tryPermit(call).ifPresentOrElse(this::granted, () -> enter(waiting));
+          }
+        }
       }
     }
 
@@ -387,13 +393,13 @@ public final class WriteRouter {
       leaderCall.then(
           asked.permit(call),
           permit -> {
-            if (permit instanceof ProposalGate.Granted granted) {
-              granted(granted);
-            } else if (permit instanceof ProposalGate.Denied denied) {
-              unreserve.run();
-              leaderCall.fail(denied.failure());
-            } else if (permit instanceof ProposalGate.Elsewhere elsewhere) {
-              leadsNoMore(elsewhere.message());
+            switch (permit) {
+              case ProposalGate.Granted granted -> granted(granted);
+              case ProposalGate.Denied denied -> {
+                unreserve.run();
+                leaderCall.fail(denied.failure());
+              }
+              case ProposalGate.Elsewhere elsewhere -> leadsNoMore(elsewhere.message());
             }
           });
     }
@@ -433,23 +439,25 @@ public final class WriteRouter {
     }
 
     private void proposed(Proposal proposal) {
-      if (proposal instanceof Proposal.Decided decided) {
-        if (decided.result() instanceof Refusal) {
-          unreserve.run();
+      switch (proposal) {
+        case Proposal.Decided(Result result) -> {
+          if (result instanceof Refusal) {
+            unreserve.run();
+          }
+          if (context.store().meta().hasPermissions()) {
+            AdminLog.decided(call.caller().principal(), command, result);
+          }
+          if (result instanceof Refusal no && no.details().containsKey(Refusal.TENANT)) {
+            // An etcd client receives etcd's own error text, which does not name the tenant.
+            context.accesses().denied(call.caller().name(), no.displayMessage());
+          }
+          leaderCall.complete(answer.apply(result));
         }
-        if (context.store().meta().hasPermissions()) {
-          AdminLog.decided(call.caller().principal(), command, decided.result());
+        case Proposal.Unknown unknown -> {
+          Failure failure = Failure.of(Reason.OUTCOME_UNKNOWN, unknown.message());
+          leaderCall.fail(call.remainingNanos() <= 0 ? failure.afterDeadline() : failure);
         }
-        if (decided.result() instanceof Refusal no && no.details().containsKey(Refusal.TENANT)) {
-          // An etcd client receives etcd's own error text, which does not name the tenant.
-          context.accesses().denied(call.caller().name(), no.displayMessage());
-        }
-        leaderCall.complete(answer.apply(decided.result()));
-      } else if (proposal instanceof Proposal.Unknown unknown) {
-        Failure failure = Failure.of(Reason.OUTCOME_UNKNOWN, unknown.message());
-        leaderCall.fail(call.remainingNanos() <= 0 ? failure.afterDeadline() : failure);
-      } else {
-        notProposed((Proposal.NotProposed) proposal);
+        case Proposal.NotProposed notProposed -> notProposed(notProposed);
       }
     }
 

@@ -218,8 +218,12 @@ final class LatestView implements View {
     try {
       Row row = offHeapRows.get(key);
       row = row == null ? ask(view -> view.rowOrHead(key)).orElse(null) : row;
-      row = row instanceof Fact fact ? Fact.FactHead.of(fact) : row;
-      return row instanceof Fact.FactHead head ? Optional.of(head) : Optional.empty();
+      return switch (row) {
+        case Fact fact -> Optional.of(Fact.FactHead.of(fact));
+        case Fact.FactHead head -> Optional.of(head);
+        case Row.Tombstone _ -> Optional.empty();
+        case null -> Optional.empty();
+      };
     } finally {
       uses.done();
     }

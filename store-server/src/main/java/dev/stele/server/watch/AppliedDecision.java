@@ -77,11 +77,12 @@ public final class AppliedDecision {
   }
 
   private static long needed(RequiredWatchers need, int watchers) {
-    if (need instanceof RequiredWatchers.Count count) {
-      return count.watchers();
-    }
-    long percent = need instanceof RequiredWatchers.Percent part ? part.percent() : 100;
-    return Math.max(1, (watchers * percent + 99) / 100);
+    return switch (need) {
+      case RequiredWatchers.Count count -> count.watchers();
+      case RequiredWatchers.Percent part ->
+          Math.max(1, ((long) watchers * part.percent() + 99) / 100);
+      case RequiredWatchers.All _ -> Math.max(1, watchers);
+    };
   }
 
   private static long count(List<Evaluated> watchers, State state) {

@@ -74,11 +74,13 @@ final class WatchLifecycle {
                   watcher.spec().watcher().get(),
                   watcher.spec().selector().whole(),
                   watcher.share());
-      if (opening instanceof NamedWatchers.Turned turned) {
-        refuse(watcher, WatchError.of(turned.reason(), "create.watcher", turned.message()));
-        return;
+      switch (opening) {
+        case NamedWatchers.Turned turned -> {
+          refuse(watcher, WatchError.of(turned.reason(), "create.watcher", turned.message()));
+          return;
+        }
+        case NamedWatchers.Seat seat -> watcher.seat(seat);
       }
-      watcher.seat((NamedWatchers.Seat) opening);
     }
     watcher.send(new WatchMessage.Created(next, !watcher.spec().selector().prefixes().isEmpty()));
     notifier.add(watcher);
@@ -291,9 +293,11 @@ final class WatchLifecycle {
       }
       StoreMeta meta = context.store().meta();
       boolean settled =
-          watcher.spec().start() instanceof WatchSpec.FromAny
-              || (watcher.spec().start() instanceof WatchSpec.From from
-                  && from.revision() <= meta.revision() + 1);
+          switch (watcher.spec().start()) {
+            case WatchSpec.FromAny _ -> true;
+            case WatchSpec.From from -> from.revision() <= meta.revision() + 1;
+            case WatchSpec.Now _, WatchSpec.InitialState _ -> false;
+          };
       // This node may not yet have applied the entry that declares a kind or grants the caller's
       // permission.
       if (settled && unknownKind(watcher.spec()).isEmpty() && !isForbidden(watcher)) {

@@ -113,10 +113,11 @@ public record WatchSpec(
 
   /** The revision at which the watch begins, if the request names one. */
   OptionalLong firstRevision() {
-    if (start instanceof FromAny from) {
-      return OptionalLong.of(from.revision());
-    }
-    return start instanceof From from ? OptionalLong.of(from.revision()) : OptionalLong.empty();
+    return switch (start) {
+      case From from -> OptionalLong.of(from.revision());
+      case FromAny from -> OptionalLong.of(from.revision());
+      case Now _, InitialState _ -> OptionalLong.empty();
+    };
   }
 
   /** Whether the options accept {@code change}. This does not check the selector. */

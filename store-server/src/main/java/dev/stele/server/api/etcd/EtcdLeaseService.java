@@ -239,10 +239,15 @@ public final class EtcdLeaseService {
   }
 
   private static CallResult<LeaseKeepAliveResponse> renewed(Renewal renewal) {
-    if (renewal instanceof Renewal.NotConfirmed not) {
-      return new CallResult.Failed<>(Failure.of(not.reason(), not.message()));
-    }
-    long ttlMillis = renewal instanceof Renewal.Renewed renewed ? renewed.ttlMillis() : 0;
+    return switch (renewal) {
+      case Renewal.Renewed renewed -> renewed(renewed.ttlMillis());
+      case Renewal.Lost _ -> renewed(0);
+      case Renewal.NotConfirmed not ->
+          new CallResult.Failed<>(Failure.of(not.reason(), not.message()));
+    };
+  }
+
+  private static CallResult<LeaseKeepAliveResponse> renewed(long ttlMillis) {
     return new CallResult.Given<>(
         LeaseKeepAliveResponse.newBuilder().setTTL(ttlMillis / 1_000).build());
   }

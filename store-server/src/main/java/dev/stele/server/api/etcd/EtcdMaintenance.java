@@ -193,15 +193,15 @@ final class EtcdMaintenance {
     return context
         .membership()
         .change(change, call.deadlineNanos())
-        .thenApply(outcome -> {
-          if (outcome instanceof Membership.Refused refused) {
-            return new CallResult.Failed<>(Failure.of(refused.reason(), refused.message()));
-          }
-          if (outcome instanceof Membership.Waiting) {
-            return new CallResult.Failed<>(EtcdError.TIMEOUT.failure());
-          }
-          AdminLog.changed(call.caller().principal(), change);
-          return new CallResult.Given<>(MoveLeaderResponse.getDefaultInstance());
-        });
+        .thenApply(outcome ->
+            switch (outcome) {
+              case Membership.Refused refused ->
+                  new CallResult.Failed<>(Failure.of(refused.reason(), refused.message()));
+              case Membership.Waiting _ -> new CallResult.Failed<>(EtcdError.TIMEOUT.failure());
+              case Membership.Done _ -> {
+                AdminLog.changed(call.caller().principal(), change);
+                yield new CallResult.Given<>(MoveLeaderResponse.getDefaultInstance());
+              }
+            });
   }
 }

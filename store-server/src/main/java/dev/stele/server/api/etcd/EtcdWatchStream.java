@@ -250,32 +250,33 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   }
 
   private void pass(Watch watch, WatchMessage message) {
-    if (message instanceof WatchMessage.Created) {
-      send(created(watch));
-      if (watch.start() < compactRevision()) {
-        end(watch, compacted(watch));
+    switch (message) {
+      case WatchMessage.Created _ -> {
+        send(created(watch));
+        if (watch.start() < compactRevision()) {
+          end(watch, compacted(watch));
+        }
       }
-    } else if (message instanceof WatchMessage.Refused refused) {
-      forget(watch);
-      refused(watch, refused.problem());
-    } else if (message instanceof WatchMessage.Ended ended && ended.problem().isPresent()) {
-      forget(watch);
-      ended(watch, ended.problem().get());
-    } else if (watch.equals(byId.get(watch.id()))) {
-      deliver(watch, message);
-    }
-  }
-
-  private void deliver(Watch watch, WatchMessage message) {
-    if (message instanceof WatchMessage.Events events) {
-      outbox.send(headers.encoded(events.through()), watch.encodedId(), events.events());
-    } else if (message instanceof WatchMessage.Large large) {
-      sendLarge(watch, large.events());
-    } else if (message instanceof WatchMessage.Progress progress) {
-      // A watch with a future start is at the revision before that start, which does not exist yet.
-      if (watch.progress() && progress.revision() <= revision()) {
-        send(response(watch.id(), progress.revision()));
+      case WatchMessage.Refused refused -> {
+        forget(watch);
+        refused(watch, refused.problem());
       }
+      case WatchMessage.Ended ended when ended.problem().isPresent() -> {
+        forget(watch);
+        ended(watch, ended.problem().get());
+      }
+      case WatchMessage _ when !watch.equals(byId.get(watch.id())) -> {}
+      case WatchMessage.Events events ->
+          outbox.send(headers.encoded(events.through()), watch.encodedId(), events.events());
+      case WatchMessage.Large large -> sendLarge(watch, large.events());
+      case WatchMessage.Progress progress -> {
+        // A watch with a future start is at the revision before that start, which does not exist
+        // yet.
+        if (watch.progress() && progress.revision() <= revision()) {
+          send(response(watch.id(), progress.revision()));
+        }
+      }
+      case WatchMessage.Initial _, WatchMessage.Ended _ -> {}
     }
   }
 

@@ -58,13 +58,17 @@ final class AnswerBatchEncoder {
 
   /** Whether {@code outcome} can share a header with the others. If so, updates the header. */
   private boolean agrees(CallOutcome outcome) {
-    if (outcome instanceof CallOutcome.Passed) {
-      hasPassed |= header == null;
-      return header == null;
-    }
-    if (!(outcome instanceof CallOutcome.Own given)) {
-      return true;
-    }
+    return switch (outcome) {
+      case CallOutcome.Passed _ -> {
+        hasPassed |= header == null;
+        yield header == null;
+      }
+      case CallOutcome.Own given -> sharesHeader(given);
+      case CallOutcome.Refused _ -> true;
+    };
+  }
+
+  private boolean sharesHeader(CallOutcome.Own given) {
     if (hasPassed) {
       return false;
     }

@@ -418,8 +418,11 @@ public final class FactsService {
 
     private static boolean readsOnly(List<Operation> branch) {
       return branch.stream()
-          .allMatch(
-              step -> step instanceof Operation.GetFact || step instanceof Operation.ListFacts);
+          .allMatch(step ->
+              switch (step) {
+                case Operation.GetFact _, Operation.ListFacts _ -> true;
+                case Operation.PutFact _, Operation.DeleteFacts _ -> false;
+              });
     }
 
     /** Whether it lists facts, and so may scan many more than it names. */

@@ -327,12 +327,11 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private static dev.stele.proto.v1.Renewal message(LeaseRef lease, Renewal renewal) {
       dev.stele.proto.v1.Renewal.Builder message = dev.stele.proto.v1.Renewal.newBuilder();
       message.getLeaseBuilder().setName(lease.name()).setToken(lease.token());
-      if (renewal instanceof Renewal.Renewed renewed) {
-        message.setRenewedTtlMillis(renewed.ttlMillis());
-      } else if (renewal instanceof Renewal.Lost lost) {
-        message.setLost(lost.message());
-      } else if (renewal instanceof Renewal.NotConfirmed not) {
-        message.setNotConfirmed(not.reason() + ": " + not.message());
+      switch (renewal) {
+        case Renewal.Renewed renewed -> message.setRenewedTtlMillis(renewed.ttlMillis());
+        case Renewal.Lost lost -> message.setLost(lost.message());
+        case Renewal.NotConfirmed not ->
+            message.setNotConfirmed(not.reason() + ": " + not.message());
       }
       return message.build();
     }

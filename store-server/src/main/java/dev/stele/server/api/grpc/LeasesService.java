@@ -163,18 +163,18 @@ public final class LeasesService {
   }
 
   private CallResult<RenewLeaseResponse> renewalAnswer(Renewal renewal) {
-    if (renewal instanceof Renewal.Renewed renewed) {
-      return new CallResult.Given<>(
-          RenewLeaseResponse.newBuilder()
-              .setHeader(headers.current())
-              .setTtlMillis(renewed.ttlMillis())
-              .build());
-    }
-    if (renewal instanceof Renewal.Lost lost) {
-      return new CallResult.Failed<>(Failure.of(Reason.FENCED, "lease", lost.message()));
-    }
-    Renewal.NotConfirmed not = (Renewal.NotConfirmed) renewal;
-    return new CallResult.Failed<>(headers.withLeader(Failure.of(not.reason(), not.message())));
+    return switch (renewal) {
+      case Renewal.Renewed renewed ->
+          new CallResult.Given<>(
+              RenewLeaseResponse.newBuilder()
+                  .setHeader(headers.current())
+                  .setTtlMillis(renewed.ttlMillis())
+                  .build());
+      case Renewal.Lost lost ->
+          new CallResult.Failed<>(Failure.of(Reason.FENCED, "lease", lost.message()));
+      case Renewal.NotConfirmed not ->
+          new CallResult.Failed<>(headers.withLeader(Failure.of(not.reason(), not.message())));
+    };
   }
 
   public CompletableFuture<CallResult<GetLeaseResponse>> get(Call call, GetLeaseRequest request) {
@@ -362,23 +362,20 @@ public final class LeasesService {
       }
 
       private Permit permit(LeaseRequests.Turn turn) {
-        if (turn instanceof LeaseRequests.Turn.Yours yours) {
-          return granted(yours);
-        }
-        if (turn instanceof LeaseRequests.Turn.Full) {
-          return new Denied(
-              Failure.of(
-                      Reason.OVERLOADED,
-                      LeaseRequests.MAX_WAITERS
-                          + " callers are waiting for this lease, which is the limit")
-                  .retryAfter(retryDelay.refuse(ticker.nanos(), 1)));
-        }
-        if (turn instanceof LeaseRequests.Turn.Replaced) {
-          return new Denied(Failure.REPLACED);
-        }
-        return turn instanceof LeaseRequests.Turn.Elsewhere
-            ? new Elsewhere("this node is no longer the leader, or is not ready yet")
-            : new Granted(() -> {});
+        return switch (turn) {
+          case LeaseRequests.Turn.Yours yours -> granted(yours);
+          case LeaseRequests.Turn.Full _ ->
+              new Denied(
+                  Failure.of(
+                          Reason.OVERLOADED,
+                          LeaseRequests.MAX_WAITERS
+                              + " callers are waiting for this lease, which is the limit")
+                      .retryAfter(retryDelay.refuse(ticker.nanos(), 1)));
+          case LeaseRequests.Turn.Replaced _ -> new Denied(Failure.REPLACED);
+          case LeaseRequests.Turn.Elsewhere _ ->
+              new Elsewhere("this node is no longer the leader, or is not ready yet");
+          case LeaseRequests.Turn.Late _ -> new Granted(() -> {});
+        };
       }
 
       private Granted granted(LeaseRequests.Turn.Yours turn) {

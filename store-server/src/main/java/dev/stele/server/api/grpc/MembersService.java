@@ -155,10 +155,15 @@ public final class MembersService {
 
   /** A lost lease stays lost, so that outcome and its message need not be kept. */
   private static boolean isFinal(ReportOutcome outcome) {
-    return !(outcome instanceof ReportOutcome.Lost
-        || outcome instanceof ReportOutcome.Refused
-        || (outcome instanceof ReportOutcome.NotProposed no
-            && no.proposal().reason() == Reason.NOT_LEADER));
+    return switch (outcome) {
+      case ReportOutcome.Lost _, ReportOutcome.Refused _ -> false;
+      case ReportOutcome.NotProposed no -> no.proposal().reason() != Reason.NOT_LEADER;
+      case ReportOutcome.Written _,
+          ReportOutcome.Unchanged _,
+          ReportOutcome.Deferred _,
+          ReportOutcome.Unknown _ ->
+          true;
+    };
   }
 
   private CallResult<ReportMembersResponse> reported(List<ReportOutcome> outcomes) {
@@ -193,20 +198,15 @@ public final class MembersService {
   private static dev.stele.proto.v1.ReportOutcome message(ReportOutcome outcome) {
     dev.stele.proto.v1.ReportOutcome.Builder message =
         dev.stele.proto.v1.ReportOutcome.newBuilder();
-    if (outcome instanceof ReportOutcome.Written written) {
-      message.setWritten(written.revision());
-    } else if (outcome instanceof ReportOutcome.Unchanged) {
-      message.setUnchanged(true);
-    } else if (outcome instanceof ReportOutcome.Deferred deferred) {
-      message.setDeferredMillis(deferred.retryAfter().toMillis());
-    } else if (outcome instanceof ReportOutcome.Lost lost) {
-      message.setLost(lost.message());
-    } else if (outcome instanceof ReportOutcome.Unknown unknown) {
-      message.setUnknown(unknown.message());
-    } else if (outcome instanceof ReportOutcome.Refused refused) {
-      message.setRefused(refused.message());
-    } else if (outcome instanceof ReportOutcome.NotProposed no) {
-      message.setDeferredMillis(retryMillis(no));
+    switch (outcome) {
+      case ReportOutcome.Written written -> message.setWritten(written.revision());
+      case ReportOutcome.Unchanged _ -> message.setUnchanged(true);
+      case ReportOutcome.Deferred deferred ->
+          message.setDeferredMillis(deferred.retryAfter().toMillis());
+      case ReportOutcome.Lost lost -> message.setLost(lost.message());
+      case ReportOutcome.Unknown unknown -> message.setUnknown(unknown.message());
+      case ReportOutcome.Refused refused -> message.setRefused(refused.message());
+      case ReportOutcome.NotProposed no -> message.setDeferredMillis(retryMillis(no));
     }
     return message.build();
   }

@@ -69,16 +69,16 @@ public final class ResponseMessages {
 
   public static OperationResult result(Operation.Answer answer, boolean keysOnly) {
     OperationResult.Builder message = OperationResult.newBuilder();
-    if (answer instanceof Operation.PutDone) {
-      message.setPut(OperationResult.Put.getDefaultInstance());
-    } else if (answer instanceof Operation.DeleteDone done) {
-      message.setDelete(OperationResult.Delete.newBuilder().setDeleted(done.count()));
-    } else if (answer instanceof Operation.Got got) {
-      OperationResult.Get.Builder get = OperationResult.Get.newBuilder();
-      got.fact().ifPresent(fact -> get.setFact(fact(fact)));
-      message.setGet(get);
-    } else if (answer instanceof Operation.Listed listed) {
-      message.setList(list(listed.page()).setKeysOnly(keysOnly));
+    switch (answer) {
+      case Operation.PutDone _ -> message.setPut(OperationResult.Put.getDefaultInstance());
+      case Operation.DeleteDone done ->
+          message.setDelete(OperationResult.Delete.newBuilder().setDeleted(done.count()));
+      case Operation.Got got -> {
+        OperationResult.Get.Builder get = OperationResult.Get.newBuilder();
+        got.fact().ifPresent(fact -> get.setFact(fact(fact)));
+        message.setGet(get);
+      }
+      case Operation.Listed listed -> message.setList(list(listed.page()).setKeysOnly(keysOnly));
     }
     return message.build();
   }

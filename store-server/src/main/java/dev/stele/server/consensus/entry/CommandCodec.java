@@ -602,10 +602,10 @@ final class CommandCodec {
         dev.stele.proto.log.v1.Put.newBuilder()
             .setKey(bytes(put.key().bytes()))
             .setBody(bytes(put.body()));
-    if (put.expect() instanceof Expect.AtRevision at) {
-      message.setIfRevision(at.revision());
-    } else if (put.expect() instanceof Expect.Absent) {
-      message.setIfAbsent(true);
+    switch (put.expect()) {
+      case Expect.Anything _ -> {}
+      case Expect.AtRevision(long revision) -> message.setIfRevision(revision);
+      case Expect.Absent _ -> message.setIfAbsent(true);
     }
     put.lease().ifPresent(lease -> message.setLease(lease(lease)));
     put.guards().forEach(guard -> message.addGuards(lease(guard)));
@@ -634,19 +634,13 @@ final class CommandCodec {
         dev.stele.proto.log.v1.Compare.newBuilder()
             .setKey(bytes(compare.key().bytes()))
             .setRelation(Relations.number(compare.relation()));
-    Compare.Target target = compare.target();
-    if (target instanceof Compare.Exists exists) {
-      message.setExists(exists.exists());
-    } else if (target instanceof Compare.CreateRevision create) {
-      message.setCreateRevision(create.revision());
-    } else if (target instanceof Compare.ModRevision mod) {
-      message.setModRevision(mod.revision());
-    } else if (target instanceof Compare.Version version) {
-      message.setVersion(version.version());
-    } else if (target instanceof Compare.Body body) {
-      message.setBody(bytes(body.body()));
-    } else {
-      message.setLeaseToken(((Compare.LeaseToken) target).token());
+    switch (compare.target()) {
+      case Compare.Exists(boolean exists) -> message.setExists(exists);
+      case Compare.CreateRevision(long revision) -> message.setCreateRevision(revision);
+      case Compare.ModRevision(long revision) -> message.setModRevision(revision);
+      case Compare.Version(long version) -> message.setVersion(version);
+      case Compare.Body(Bytes body) -> message.setBody(bytes(body));
+      case Compare.LeaseToken(long token) -> message.setLeaseToken(token);
     }
     return message.build();
   }
@@ -654,24 +648,23 @@ final class CommandCodec {
   private static dev.stele.proto.log.v1.Operation operation(Operation operation) {
     dev.stele.proto.log.v1.Operation.Builder message =
         dev.stele.proto.log.v1.Operation.newBuilder();
-    if (operation instanceof Operation.PutFact put) {
-      dev.stele.proto.log.v1.Operation.Put.Builder inner =
-          dev.stele.proto.log.v1.Operation.Put.newBuilder()
-              .setKey(bytes(put.key().bytes()))
-              .setBody(bytes(put.body()));
-      put.lease().ifPresent(lease -> inner.setLease(lease(lease)));
-      message.setPut(inner);
-    } else if (operation instanceof Operation.DeleteFacts delete) {
-      message.setDelete(range(delete.range()));
-    } else if (operation instanceof Operation.GetFact get) {
-      message.setGet(bytes(get.key().bytes()));
-    } else {
-      Operation.ListFacts list = (Operation.ListFacts) operation;
-      message.setList(
-          dev.stele.proto.log.v1.Operation.List.newBuilder()
-              .setRange(range(list.range()))
-              .setLimit(list.limit())
-              .setKeysOnly(list.keysOnly()));
+    switch (operation) {
+      case Operation.PutFact put -> {
+        dev.stele.proto.log.v1.Operation.Put.Builder inner =
+            dev.stele.proto.log.v1.Operation.Put.newBuilder()
+                .setKey(bytes(put.key().bytes()))
+                .setBody(bytes(put.body()));
+        put.lease().ifPresent(lease -> inner.setLease(lease(lease)));
+        message.setPut(inner);
+      }
+      case Operation.DeleteFacts delete -> message.setDelete(range(delete.range()));
+      case Operation.GetFact get -> message.setGet(bytes(get.key().bytes()));
+      case Operation.ListFacts list ->
+          message.setList(
+              dev.stele.proto.log.v1.Operation.List.newBuilder()
+                  .setRange(range(list.range()))
+                  .setLimit(list.limit())
+                  .setKeysOnly(list.keysOnly()));
     }
     return message.build();
   }

@@ -230,16 +230,12 @@ final class EtcdTxnCodec {
   }
 
   private static int writeStep(@Nullable CodedOutputStream out, EtcdStep step) throws IOException {
-    if (step instanceof EtcdStep.Put put) {
-      return Wire.message(out, 1, put, EtcdTxnCodec::writePut);
-    }
-    if (step instanceof EtcdStep.Delete delete) {
-      return Wire.message(out, 2, delete, EtcdTxnCodec::writeDelete);
-    }
-    if (step instanceof EtcdStep.Range range) {
-      return Wire.message(out, 3, range, EtcdTxnCodec::writeRange);
-    }
-    return Wire.message(out, 4, (EtcdTxn) step, EtcdTxnCodec::writeTxn);
+    return switch (step) {
+      case EtcdStep.Put put -> Wire.message(out, 1, put, EtcdTxnCodec::writePut);
+      case EtcdStep.Delete delete -> Wire.message(out, 2, delete, EtcdTxnCodec::writeDelete);
+      case EtcdStep.Range range -> Wire.message(out, 3, range, EtcdTxnCodec::writeRange);
+      case EtcdTxn nested -> Wire.message(out, 4, nested, EtcdTxnCodec::writeTxn);
+    };
   }
 
   private static int writePut(@Nullable CodedOutputStream out, EtcdStep.Put put)

@@ -117,21 +117,20 @@ final class InFlightEntry {
 
   /** Answers all commands of the entry that were not restored. */
   void finish(ProposedEntry.Outcome outcome) {
-    if (outcome instanceof ProposedEntry.Decided decided) {
-      List<Result> results = decided.results();
-      for (int i = 0; i < commands.size(); i++) {
-        if (!(results.get(i) instanceof Deferred)) {
-          commands.get(i).complete(new Proposal.Decided(results.get(i)));
-        } else if (!mayDefer) {
-          // A weight was too low. Later commands may be in the log, so a retry could swap them.
-          commands.get(i).complete(OVER_BUDGET);
+    switch (outcome) {
+      case ProposedEntry.Decided(List<Result> results, _) -> {
+        for (int i = 0; i < commands.size(); i++) {
+          if (!(results.get(i) instanceof Deferred)) {
+            commands.get(i).complete(new Proposal.Decided(results.get(i)));
+          } else if (!mayDefer) {
+            // A weight was too low. Later commands may be in the log, so a retry could swap them.
+            commands.get(i).complete(OVER_BUDGET);
+          }
         }
       }
-    } else if (outcome instanceof ProposedEntry.NotAppended notAppended) {
-      completeAll(
-          new Proposal.NotProposed(Reason.NOT_LEADER, notAppended.message(), Duration.ZERO));
-    } else {
-      completeAll(new Proposal.Unknown(((ProposedEntry.Lost) outcome).message()));
+      case ProposedEntry.NotAppended(String message) ->
+          completeAll(new Proposal.NotProposed(Reason.NOT_LEADER, message, Duration.ZERO));
+      case ProposedEntry.Lost(String message) -> completeAll(new Proposal.Unknown(message));
     }
   }
 

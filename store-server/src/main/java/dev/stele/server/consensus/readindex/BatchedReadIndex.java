@@ -160,13 +160,18 @@ public final class BatchedReadIndex implements ReadIndex {
   }
 
   private void answered(RequestCoalescer<Admission>.Batch batch, IndexAnswer answer) {
-    if (answer instanceof ConfirmedIndex confirmed) {
-      batch.measure();
-      if (confirmed.index() <= applied.position().index() || !deniedAsUnwell(batch)) {
-        applied.awaitIndex(confirmed.index(), batch.answered());
+    switch (answer) {
+      case ConfirmedIndex confirmed -> {
+        batch.measure();
+        if (confirmed.index() <= applied.position().index() || !deniedAsUnwell(batch)) {
+          applied.awaitIndex(confirmed.index(), batch.answered());
+        }
       }
-    } else if (batch.isOpen()) {
-      failed(batch, ((NotConfirmed) answer).message());
+      case NotConfirmed why -> {
+        if (batch.isOpen()) {
+          failed(batch, why.message());
+        }
+      }
     }
   }
 

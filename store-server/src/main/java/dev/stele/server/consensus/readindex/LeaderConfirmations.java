@@ -34,13 +34,14 @@ public final class LeaderConfirmations implements Confirmer {
   }
 
   private CompletableFuture<Confirmation> onceApplied(IndexAnswer answer, long deadlineNanos) {
-    if (answer instanceof ConfirmedIndex confirmed) {
-      return applied
-          .awaitIndex(confirmed.index(), deadlineNanos)
-          .thenApply(admission -> confirmation(confirmed.term(), admission));
-    }
-    NotConfirmed why = (NotConfirmed) answer;
-    return CompletableFuture.completedFuture(new Unconfirmed(why.reason(), why.message()));
+    return switch (answer) {
+      case ConfirmedIndex confirmed ->
+          applied
+              .awaitIndex(confirmed.index(), deadlineNanos)
+              .thenApply(admission -> confirmation(confirmed.term(), admission));
+      case NotConfirmed why ->
+          CompletableFuture.completedFuture(new Unconfirmed(why.reason(), why.message()));
+    };
   }
 
   private static Confirmation confirmation(long term, Admission admission) {

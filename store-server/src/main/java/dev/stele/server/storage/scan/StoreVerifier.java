@@ -9,6 +9,7 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.MalformedException;
+import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.DiskCheck.Pace;
 import dev.stele.server.port.StoreFault;
@@ -137,12 +138,17 @@ public final class StoreVerifier {
   /** A head without a hash, as below feature level 7, has cost a second read of its fact. */
   private boolean subtract(RocksView.Indexed it, StoreMeta meta) {
     headsDifference -= hash(it.head(), meta);
-    if (it.row() instanceof Fact fact) {
-      headsDifference -= fact.hash();
-      return add(0, fact.sizeBytes());
-    }
-    headsDifference -= it.row() instanceof Fact.FactHead head ? head.hash() : 0;
-    return add(0, it.head().key().bytes().length());
+    return switch (it.row()) {
+      case Fact fact -> {
+        headsDifference -= fact.hash();
+        yield add(0, fact.sizeBytes());
+      }
+      case Fact.FactHead head -> {
+        headsDifference -= head.hash();
+        yield add(0, it.head().key().bytes().length());
+      }
+      case Row.Tombstone _ -> add(0, it.head().key().bytes().length());
+    };
   }
 
   /** Compacted tombstones count as 0: those from before feature level 4 have no heads. */

@@ -215,17 +215,18 @@ final class ForwardBatcher {
 
     /** Ends this write with the failure of the whole batch. */
     void share(Forwarded<Object> failure) {
-      if (failure instanceof Forwarded.NotSent<Object> notSent) {
-        outcome.complete(new Forwarded.NotSent<>(notSent.message()));
-      } else if (((Forwarded.Answered<Object>) failure).answer()
-          instanceof PeerFailure<Object> refused) {
-        // Each call changes its trailers.
-        Metadata trailers = new Metadata();
-        trailers.merge(refused.trailers());
-        answer(new PeerFailure<>(refused.status(), trailers));
-      } else if (((Forwarded.Answered<Object>) failure).answer()
-          instanceof CallResult.Failed<Object> lost) {
-        answer(new CallResult.Failed<>(lost.failure()));
+      switch (failure) {
+        case Forwarded.NotSent(String message) ->
+            outcome.complete(new Forwarded.NotSent<>(message));
+        case Forwarded.Answered(PeerFailure<Object> refused) -> {
+          // Each call changes its trailers.
+          Metadata trailers = new Metadata();
+          trailers.merge(refused.trailers());
+          answer(new PeerFailure<>(refused.status(), trailers));
+        }
+        case Forwarded.Answered(CallResult.Failed<Object> lost) ->
+            answer(new CallResult.Failed<>(lost.failure()));
+        case Forwarded.Answered<Object> _ -> {}
       }
     }
   }

@@ -44,12 +44,10 @@ public record Rpc(
     DefaultWait defaultWait = DefaultWait.USUAL;
     Protocol protocol = Protocol.NATIVE;
     for (Option option : options) {
-      if (option instanceof Trait trait) {
-        traits.add(trait);
-      } else if (option instanceof DefaultWait wait) {
-        defaultWait = wait;
-      } else if (option instanceof Protocol own) {
-        protocol = own;
+      switch (option) {
+        case Trait trait -> traits.add(trait);
+        case DefaultWait wait -> defaultWait = wait;
+        case Protocol own -> protocol = own;
       }
     }
     Message prototype = prototype(method.getRequestMarshaller());

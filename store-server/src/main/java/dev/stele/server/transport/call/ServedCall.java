@@ -140,27 +140,35 @@ public abstract class ServedCall
   public final void accept(@Nullable CallResult<?> result, @Nullable Throwable thrown) {
     call.dropCancelActions();
     try (Account held = call.memory()) {
-      if (result instanceof CallResult.Given<?> given) {
-        Message response = (Message) given.message();
-        if (hasRoom(response.getSerializedSize()) && claim()) {
-          respond(response);
+      switch (result) {
+        case CallResult.Given<?> given -> {
+          Message response = (Message) given.message();
+          if (hasRoom(response.getSerializedSize()) && claim()) {
+            respond(response);
+          }
         }
-      } else if (result instanceof CallResult.Passed<?> passed) {
-        if (hasRoom(passed.message().length()) && claim()) {
-          respond(passed.message());
+        case CallResult.Passed<?> passed -> {
+          if (hasRoom(passed.message().length()) && claim()) {
+            respond(passed.message());
+          }
         }
-      } else if (result instanceof ChunkedResponse.Answer<?> large) {
-        if (claim()) {
-          respond(large.pieces());
-        } else {
-          inbound.connection().execute(large.pieces()::close);
+        case ChunkedResponse.Answer<?> large -> {
+          if (claim()) {
+            respond(large.pieces());
+          } else {
+            inbound.connection().execute(large.pieces()::close);
+          }
         }
-      } else if (result instanceof PeerFailure<?> passed) {
-        refuse(passed.status(), passed.trailers());
-      } else if (result instanceof CallResult.Failed<?> failed) {
-        refuse(failed.failure());
-      } else if (thrown != null) {
-        refuse(runtime.unexpected(thrown));
+        case PeerFailure<?> passed -> refuse(passed.status(), passed.trailers());
+        case CallResult.Failed<?> failed -> refuse(failed.failure());
+        // These two are open only so that this package can implement them, as above.
+        case CallResult.Streamed<?> _, CallResult.PassedFailure<?> _ ->
+            refuse(runtime.unexpected(new IllegalArgumentException("cannot send " + result)));
+        case null -> {
+          if (thrown != null) {
+            refuse(runtime.unexpected(thrown));
+          }
+        }
       }
       release();
     }

@@ -234,9 +234,10 @@ public final class TokenCallers {
               }
               boolean isLast = store.meta().authRevision() == first.authRevision();
               Verdict last = isLast ? first.verdict() : evaluate(token);
-              return last instanceof Valid valid
-                  ? new Known(token, valid)
-                  : ignoredOrRefused(token, from, (Invalid) last);
+              return switch (last) {
+                case Valid valid -> new Known(token, valid);
+                case Invalid invalid -> ignoredOrRefused(token, from, invalid);
+              };
             },
             thread);
   }
@@ -270,7 +271,10 @@ public final class TokenCallers {
         token.isJwt()
             ? JwtVerifier.verify(token, permissions, clock.instant())
             : evaluate(token.sha256(), permissions);
-    return now instanceof Valid valid ? new Known(token, valid) : refused(from, (Invalid) now);
+    return switch (now) {
+      case Valid valid -> new Known(token, valid);
+      case Invalid invalid -> refused(from, invalid);
+    };
   }
 
   /** Rejects a caller that presents a token without TLS. */

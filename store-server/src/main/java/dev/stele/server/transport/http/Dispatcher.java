@@ -125,42 +125,45 @@ final class Dispatcher {
   }
 
   private void follow(Exchange exchange, RequestHead head, @Nullable Route route) {
-    if (route instanceof Route.Choice choice) {
-      follow(exchange, head, choice.choose(head));
-    } else if (route instanceof Route.Prelude prelude) {
-      CallFormat errors =
-          new JsonCallFormat(exchange, dialect, head, new Route.Rpc(prelude.method()));
-      CallFormat format =
-          new PreludeFormat(exchange, prelude, errors, next -> follow(exchange, head, next));
-      // A stream is limited by its patience instead of a timeout.
-      call(
-          exchange,
-          head,
-          format,
-          "/" + prelude.method().getFullMethodName(),
-          () -> format.outlivesBody() ? Optional.empty() : dialect.timeout(head));
-    } else if (route instanceof Route.Rpc rpc) {
-      CallFormat format = new JsonCallFormat(exchange, dialect, head, rpc);
-      call(
-          exchange,
-          head,
-          format,
-          "/" + rpc.method().getFullMethodName(),
-          () -> dialect.timeout(head));
-    } else if (route instanceof Route.Resource resource) {
-      CompletableFuture<Reply> unused =
-          resource
-              .get(head)
-              .whenComplete((reply, thrown) ->
-                  exchange.link.executeOutOfTurn(() -> {
-                    if (thrown == null) {
-                      respond(exchange, head, reply);
-                    } else {
-                      failed(exchange, head, thrown);
-                    }
-                  }));
-    } else {
-      respond(exchange, head, dialect.noRoute(head, site.routes().methods(head.path())));
+    switch (route) {
+      case Route.Choice choice -> follow(exchange, head, choice.choose(head));
+      case Route.Prelude prelude -> {
+        CallFormat errors =
+            new JsonCallFormat(exchange, dialect, head, new Route.Rpc(prelude.method()));
+        CallFormat format =
+            new PreludeFormat(exchange, prelude, errors, next -> follow(exchange, head, next));
+        // A stream is limited by its patience instead of a timeout.
+        call(
+            exchange,
+            head,
+            format,
+            "/" + prelude.method().getFullMethodName(),
+            () -> format.outlivesBody() ? Optional.empty() : dialect.timeout(head));
+      }
+      case Route.Rpc rpc -> {
+        CallFormat format = new JsonCallFormat(exchange, dialect, head, rpc);
+        call(
+            exchange,
+            head,
+            format,
+            "/" + rpc.method().getFullMethodName(),
+            () -> dialect.timeout(head));
+      }
+      case Route.Resource resource -> {
+        CompletableFuture<Reply> unused =
+            resource
+                .get(head)
+                .whenComplete((reply, thrown) ->
+                    exchange.link.executeOutOfTurn(() -> {
+                      if (thrown == null) {
+                        respond(exchange, head, reply);
+                      } else {
+                        failed(exchange, head, thrown);
+                      }
+                    }));
+      }
+      case null ->
+          respond(exchange, head, dialect.noRoute(head, site.routes().methods(head.path())));
     }
   }
 

@@ -87,13 +87,18 @@ final class NextChange implements WatchSink {
 
   @Override
   public void send(long watchId, WatchMessage message) {
-    if (message instanceof WatchMessage.Events events) {
-      outcome.complete(
-          new CallResult.Given<>(ByteBuffer.wrap(events.events().get(0).unsafeArray()).getLong()));
-    } else if (message instanceof WatchMessage.Refused refused) {
-      outcome.complete(result(refused.problem()));
-    } else if (message instanceof WatchMessage.Ended ended) {
-      ended.problem().ifPresent(why -> outcome.complete(result(why)));
+    switch (message) {
+      case WatchMessage.Events events ->
+          outcome.complete(
+              new CallResult.Given<>(
+                  ByteBuffer.wrap(events.events().get(0).unsafeArray()).getLong()));
+      case WatchMessage.Refused refused -> outcome.complete(result(refused.problem()));
+      case WatchMessage.Ended ended ->
+          ended.problem().ifPresent(why -> outcome.complete(result(why)));
+      case WatchMessage.Created _,
+          WatchMessage.Initial _,
+          WatchMessage.Large _,
+          WatchMessage.Progress _ -> {}
     }
   }
 

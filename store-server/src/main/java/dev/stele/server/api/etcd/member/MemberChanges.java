@@ -364,15 +364,15 @@ public final class MemberChanges {
     return context
         .membership()
         .change(change, deadlineNanos)
-        .thenCompose(outcome -> {
-          if (outcome instanceof Membership.Refused refused) {
-            return CallResult.now(Failure.of(refused.reason(), refused.message()));
-          }
-          if (outcome instanceof Membership.Waiting) {
-            return CallResult.now(unfinished.failure());
-          }
-          AdminLog.changed(call.caller().principal(), change);
-          return CallResult.now(true);
-        });
+        .thenCompose(outcome ->
+            switch (outcome) {
+              case Membership.Refused refused ->
+                  CallResult.now(Failure.of(refused.reason(), refused.message()));
+              case Membership.Waiting _ -> CallResult.now(unfinished.failure());
+              case Membership.Done _ -> {
+                AdminLog.changed(call.caller().principal(), change);
+                yield CallResult.now(true);
+              }
+            });
   }
 }

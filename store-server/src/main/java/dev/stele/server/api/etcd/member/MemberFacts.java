@@ -156,16 +156,12 @@ final class MemberFacts {
     return context
         .log()
         .propose(CallerCommand.of(Principal.STORE, txn, context.store().meta()), deadlineNanos)
-        .thenCompose(proposal -> {
-          if (proposal instanceof Proposal.NotProposed no) {
-            return CallResult.now(Failure.of(no.reason(), no.message()));
-          }
-          if (!(proposal instanceof Proposal.Decided decided)) {
-            return CallResult.now(EtcdError.TIMEOUT.failure());
-          }
-          return decided.result() instanceof Refusal refusal
-              ? CallResult.now(Failure.of(refusal))
-              : CallResult.now(true);
-        });
+        .thenCompose(proposal ->
+            switch (proposal) {
+              case Proposal.NotProposed no -> CallResult.now(Failure.of(no.reason(), no.message()));
+              case Proposal.Unknown _ -> CallResult.now(EtcdError.TIMEOUT.failure());
+              case Proposal.Decided(Refusal refusal) -> CallResult.now(Failure.of(refusal));
+              case Proposal.Decided _ -> CallResult.now(true);
+            });
   }
 }

@@ -136,22 +136,24 @@ public final class EtcdAuth {
 
   private CallResult<AuthenticateResponse> result(
       TokenCallers.Check shown, String user, AccessToken token, Connection connection) {
-    if (shown instanceof TokenCallers.Known known) {
-      String owner = known.caller().name();
-      return owner.equals(Principal.TOKEN + user)
-          ? new CallResult.Given<>(
-              AuthenticateResponse.newBuilder()
-                  .setHeader(headers.current())
-                  .setToken(token.text())
-                  .build())
-          : new CallResult.Failed<>(
-              wrong(connection, "the token of " + owner + " was sent with another etcd user name"));
-    }
-    return new CallResult.Failed<>(
-        shown instanceof TokenCallers.Refused refused
-                && refused.failure().reason() != Reason.UNAUTHENTICATED
-            ? refused.failure()
-            : EtcdError.AUTH_FAILED.failure());
+    return switch (shown) {
+      case TokenCallers.Known known -> {
+        String owner = known.caller().name();
+        yield owner.equals(Principal.TOKEN + user)
+            ? new CallResult.Given<>(
+                AuthenticateResponse.newBuilder()
+                    .setHeader(headers.current())
+                    .setToken(token.text())
+                    .build())
+            : new CallResult.Failed<>(
+                wrong(
+                    connection, "the token of " + owner + " was sent with another etcd user name"));
+      }
+      case TokenCallers.Refused(Failure failure) when failure.reason() != Reason.UNAUTHENTICATED ->
+          new CallResult.Failed<>(failure);
+      case TokenCallers.Refused _, TokenCallers.Ignored _ ->
+          new CallResult.Failed<>(EtcdError.AUTH_FAILED.failure());
+    };
   }
 
   /** The reason appears only in the node's log. */

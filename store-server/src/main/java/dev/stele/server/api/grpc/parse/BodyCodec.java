@@ -321,18 +321,20 @@ public final class BodyCodec {
     }
 
     private static void set(PoolRange range, Pool.Builder message) {
-      if (range instanceof NumberRange numbers) {
-        message.getNumbersBuilder().setFirst(numbers.first()).setLast(numbers.last());
-      } else if (range instanceof AddressRange addresses) {
-        message
-            .getAddressesBuilder()
-            .setFirst(Ipv4.print(addresses.first()))
-            .setLast(Ipv4.print(addresses.last()));
-      } else if (range instanceof SubnetRange subnets) {
-        message
-            .getSubnetsBuilder()
-            .setNetwork(Ipv4.print(subnets.network()) + "/" + subnets.networkLength())
-            .setPrefixLength(subnets.prefixLength());
+      switch (range) {
+        case NumberRange numbers ->
+            message.getNumbersBuilder().setFirst(numbers.first()).setLast(numbers.last());
+        case AddressRange addresses ->
+            message
+                .getAddressesBuilder()
+                .setFirst(Ipv4.print(addresses.first()))
+                .setLast(Ipv4.print(addresses.last()));
+        case SubnetRange subnets ->
+            message
+                .getSubnetsBuilder()
+                .setNetwork(Ipv4.print(subnets.network()) + "/" + subnets.networkLength())
+                .setPrefixLength(subnets.prefixLength());
+        case ListedItems _ -> {}
       }
     }
   }
