@@ -5,7 +5,6 @@ import dev.stele.client.controller.Problem;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The background steps of one component. A step that fails is retried with backoff until its
@@ -29,7 +29,6 @@ public final class BackgroundSteps {
   private static final long MAX_RETRY_AFTER_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final double JITTER = 0.2;
   private static final int MAX_DOUBLINGS = 16;
-  private static final Log LOG = Log.of(BackgroundSteps.class);
 
   private final String owner;
   private final Scheduler time;
@@ -151,7 +150,10 @@ public final class BackgroundSteps {
       }
     }
     if (now.failures() == 1) {
-      LOG.atWarn().setCause(thrown).log(owner + " " + now);
+      LoggerFactory.getLogger(BackgroundSteps.class)
+          .atWarn()
+          .setCause(thrown)
+          .log(owner + " " + now);
     }
     return now.failures();
   }
@@ -163,7 +165,9 @@ public final class BackgroundSteps {
       before = failing.remove(step);
     }
     if (before != null) {
-      LOG.atWarn().log(owner + " has recovered and can " + step + " again");
+      LoggerFactory.getLogger(BackgroundSteps.class)
+          .atWarn()
+          .log(owner + " has recovered and can " + step + " again");
     }
   }
 

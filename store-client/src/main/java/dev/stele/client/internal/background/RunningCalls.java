@@ -3,13 +3,13 @@ package dev.stele.client.internal.background;
 
 import dev.stele.client.controller.Problem;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.slf4j.LoggerFactory;
 
 /**
  * Lists the calls of application code that a component has long been waiting for. They may block,
@@ -17,7 +17,6 @@ import java.util.function.Supplier;
  */
 public final class RunningCalls {
   private static final long HUNG_NANOS = TimeUnit.MINUTES.toNanos(1);
-  private static final Log LOG = Log.of(RunningCalls.class);
 
   private final String owner;
   private final Scheduler time;
@@ -72,7 +71,9 @@ public final class RunningCalls {
   }
 
   private void logHung() {
-    problems().forEach(problem -> LOG.atWarn().log(owner + " " + problem));
+    problems()
+        .forEach(problem ->
+            LoggerFactory.getLogger(RunningCalls.class).atWarn().log(owner + " " + problem));
     synchronized (this) {
       watching = false;
       watch();

@@ -2,7 +2,6 @@
 package dev.stele.client.internal.call;
 
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -12,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The requests for a lease, a claim or a registration. What such a request wins either reaches the
@@ -20,8 +20,6 @@ import org.jspecify.annotations.Nullable;
 public final class PendingGrants {
   /** After a wait has timed out, the caller has this long from the grant to collect it. */
   static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
-
-  private static final Log LOG = Log.of(PendingGrants.class);
 
   private final PendingReleases releases;
   private final Scheduler scheduler;
@@ -177,7 +175,8 @@ public final class PendingGrants {
     /** No stage depends on a grant that is uncollected, so no code of the caller runs here. */
     synchronized void reclaimIfLapsed() {
       if (isUncollected()) {
-        LOG.atWarn()
+        LoggerFactory.getLogger(PendingGrants.class)
+            .atWarn()
             .log("releasing " + granted + ": it was granted after the wait for it had ended");
         takeBack("it was not collected after a wait had ended");
       }

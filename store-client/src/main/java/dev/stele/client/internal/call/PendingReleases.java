@@ -3,7 +3,6 @@ package dev.stele.client.internal.call;
 
 import dev.stele.client.internal.concurrent.BoundedWait;
 import dev.stele.client.internal.concurrent.JvmExit;
-import dev.stele.client.internal.log.Log;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -11,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The requests in flight that give up a lease or a claim. Neither closing the client nor the JVM's
@@ -23,8 +23,6 @@ public final class PendingReleases {
 
   /** A request that was given up can still win, and only then is its release sent. */
   private static final int ROUNDS = 2;
-
-  private static final Log LOG = Log.of(PendingReleases.class);
 
   private final Duration wait;
   private final Set<CompletableFuture<?>> pending =
@@ -107,7 +105,8 @@ public final class PendingReleases {
     synchronized (this) {
       stalled = !pending.isEmpty();
     }
-    LOG.atWarn()
+    LoggerFactory.getLogger(PendingReleases.class)
+        .atWarn()
         .log(
             "the store has not confirmed the release of a lease or claim within "
                 + wait.toSeconds()

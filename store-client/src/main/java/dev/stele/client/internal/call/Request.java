@@ -10,7 +10,6 @@ import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.call.SessionPool.SessionSequence;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.Endpoints;
@@ -27,6 +26,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * One request with all its attempts. Each attempt may use all of the remaining time. If one stalls,
@@ -55,8 +55,6 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
 
   /** No refresh is sent while this many attempts are unanswered. */
   private static final int MAX_UNANSWERED = 4;
-
-  private static final Log LOG = Log.of(Request.class);
 
   private final RpcClient rpcClient;
   private final RpcCall<Q, A, R> rpcCall;
@@ -583,7 +581,8 @@ final class Request<Q, A, R> extends ResponseFuture<R> {
       drain();
       return;
     }
-    LOG.atDebug()
+    LoggerFactory.getLogger(Request.class)
+        .atDebug()
         .addKeyValue("method", rpcCall.method().name())
         .addKeyValue("endpoint", endpoint)
         .addKeyValue("attempt", attempts)

@@ -9,7 +9,6 @@ import dev.stele.client.ListOptions;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
@@ -23,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes room in the kind {@code claim}, whose quota all pools share, by removing the oldest
@@ -30,8 +30,6 @@ import java.util.stream.Collectors;
  * another, a retired claim may be a resource that must never be added again.
  */
 public final class ClaimQuota {
-  private static final Log LOG = Log.of(ClaimQuota.class);
-
   /** Removal starts above the first part of the quota, and goes down to the second. */
   private static final double FULL = 0.9;
 
@@ -154,7 +152,8 @@ public final class ClaimQuota {
     return removal
         .delete(claims)
         .thenApply(complete -> {
-          LOG.atWarn()
+          LoggerFactory.getLogger(ClaimQuota.class)
+              .atWarn()
               .addKeyValue("pool", pool)
               .log(
                   "removed "

@@ -12,7 +12,6 @@ import dev.stele.client.WatchListener;
 import dev.stele.client.WatchStatus;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.Backoff;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.Claim;
@@ -28,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Watches one pool and notifies each of its claims that this process owns.
@@ -41,8 +41,6 @@ import org.jspecify.annotations.Nullable;
 final class PoolWatch implements WatchListener {
   /** How many claims' latest changes are remembered, for claims that are added later. */
   static final int MAX_REMEMBERED = 1_024;
-
-  private static final Log LOG = Log.of(PoolWatch.class);
 
   private final String pool;
   private final Watches watches;
@@ -263,7 +261,8 @@ final class PoolWatch implements WatchListener {
       reset().forEach(DefaultClaimHandle::lose);
       return;
     }
-    LOG.atWarn()
+    LoggerFactory.getLogger(PoolWatch.class)
+        .atWarn()
         .setCause(cause.orElse(null))
         .addKeyValue("pool", pool)
         .log("the watch of pool " + pool + " failed; restarting it");

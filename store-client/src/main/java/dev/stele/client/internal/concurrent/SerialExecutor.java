@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.concurrent;
 
-import dev.stele.client.internal.log.Log;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs tasks one at a time and in order, on another executor. Callers bound the number of queued
@@ -16,8 +16,6 @@ import org.jspecify.annotations.Nullable;
 public final class SerialExecutor {
   /** After this many tasks in a row, others get their turn on the executor. */
   private static final int TURN = 64;
-
-  private static final Log LOG = Log.of(SerialExecutor.class);
 
   private final Executor executor;
   private final Consumer<Throwable> onFailure;
@@ -85,7 +83,8 @@ public final class SerialExecutor {
     } catch (RejectedExecutionException e) {
       // The executor is shut down, but its owner may still wait for this task, so run it on this
       // thread.
-      LOG.atWarn()
+      LoggerFactory.getLogger(SerialExecutor.class)
+          .atWarn()
           .setCause(e)
           .log("the watch executor rejected a listener call, so it runs on this thread");
       turn();

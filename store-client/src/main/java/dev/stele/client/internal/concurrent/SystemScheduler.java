@@ -2,7 +2,6 @@
 package dev.stele.client.internal.concurrent;
 
 import dev.stele.client.internal.concurrent.Scheduler.SleepAwareClock;
-import dev.stele.client.internal.log.Log;
 import java.time.Instant;
 import java.util.concurrent.DelayQueue;
 import java.util.concurrent.Delayed;
@@ -11,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
+import org.slf4j.LoggerFactory;
 
 /**
  * The clock of this machine. Its one daemon thread starts with the first task. Unlike the JDK's
@@ -35,8 +35,6 @@ public final class SystemScheduler implements Scheduler {
   private static final long POLL_MILLIS_PER_THREAD = 2;
 
   private static final AtomicLong THREADS = new AtomicLong();
-
-  private static final Log LOG = Log.of(SystemScheduler.class);
 
   private final LongSupplier clock;
   private final DelayQueue<Timer> timers = new DelayQueue<>();
@@ -122,7 +120,10 @@ public final class SystemScheduler implements Scheduler {
       } catch (InterruptedException e) {
         // Only close() ends the thread.
       } catch (RuntimeException | Error e) {
-        LOG.atError().setCause(e).log("a timer failed because of a bug in this client");
+        LoggerFactory.getLogger(SystemScheduler.class)
+            .atError()
+            .setCause(e)
+            .log("a timer failed because of a bug in this client");
       }
     }
   }

@@ -18,7 +18,6 @@ import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Acquires a lease, lets an {@link Office} use it, and starts again when the term ends.
@@ -76,7 +76,6 @@ final class Campaign implements Component.Activity {
   private static final String END = "end its term";
   private static final Duration SHORTEST_TTL = Duration.ofMillis(500);
   private static final Duration LONGEST_TTL = Duration.ofHours(24);
-  private static final Log LOG = Log.of(Campaign.class);
 
   private final Leases leases;
   private final Facts facts;
@@ -218,7 +217,8 @@ final class Campaign implements Component.Activity {
       return;
     }
     held.stopRenewing();
-    LOG.atError()
+    LoggerFactory.getLogger(Campaign.class)
+        .atError()
         .log(
             steps.owner() + " stops renewing its lease: the client's callback executor is blocked");
   }
@@ -251,7 +251,9 @@ final class Campaign implements Component.Activity {
     if (resumes) {
       campaign();
     } else if (withdraws && held != null) {
-      LOG.atWarn().log(steps.owner() + " steps down as leader: " + obstacle.orElse(""));
+      LoggerFactory.getLogger(Campaign.class)
+          .atWarn()
+          .log(steps.owner() + " steps down as leader: " + obstacle.orElse(""));
       endTerm(held, true);
     } else if (withdraws && asked != null) {
       asked.cancel(true);
@@ -406,7 +408,8 @@ final class Campaign implements Component.Activity {
     }
     steps.forget(END);
     if (why != null && !expected) {
-      LOG.atWarn()
+      LoggerFactory.getLogger(Campaign.class)
+          .atWarn()
           .setCause(cause)
           .addKeyValue("lease", held.name())
           .addKeyValue("token", held.token())

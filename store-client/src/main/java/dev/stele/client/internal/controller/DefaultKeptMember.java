@@ -24,7 +24,6 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Member;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,11 +40,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** A {@link Campaign} whose terms are the incarnations of a member. It occupies no thread. */
 final class DefaultKeptMember extends Component implements KeptMember {
-  private static final Log LOG = Log.of(DefaultKeptMember.class);
-
   /** Runs listeners and completes futures, so that the application cannot delay a campaign. */
   private static final Executor CALLBACKS = new ListenerExecutor("stele-client-member-");
 
@@ -239,7 +237,8 @@ final class DefaultKeptMember extends Component implements KeptMember {
       MemberTerm next =
           new MemberTerm(this, tenure.last(), new BackgroundSteps(steps.owner(), time), time);
       if (term != null) {
-        LOG.atWarn()
+        LoggerFactory.getLogger(DefaultKeptMember.class)
+            .atWarn()
             .log(
                 steps.owner()
                     + " is registered again, as incarnation "

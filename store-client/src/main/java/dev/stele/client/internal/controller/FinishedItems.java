@@ -12,7 +12,6 @@ import dev.stele.client.internal.claim.ClaimQuota;
 import dev.stele.client.internal.claim.EpochFloor;
 import dev.stele.client.internal.claim.ItemRemoval;
 import dev.stele.client.internal.controller.PoolItem.Setting;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.Kinds;
 import java.time.Duration;
@@ -23,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import org.slf4j.LoggerFactory;
 
 /**
  * Removes a pool's finished items after their retention time, and applies the {@link ClaimQuota}
@@ -31,7 +31,6 @@ import java.util.function.BooleanSupplier;
  */
 final class FinishedItems {
   private static final String STEP = "remove finished items";
-  private static final Log LOG = Log.of(FinishedItems.class);
 
   private static final long MIN_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -165,7 +164,8 @@ final class FinishedItems {
 
   private void warnOfFall(Fact<Claim> claim) {
     if (!warned.getAndSet(true)) {
-      LOG.atWarn()
+      LoggerFactory.getLogger(FinishedItems.class)
+          .atWarn()
           .addKeyValue("pool", setting.pool())
           .log(
               claim.key()

@@ -8,7 +8,6 @@ import dev.stele.client.controller.WorkQueue.Lane;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.codec.UnreadableException;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +15,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import org.slf4j.spi.LoggingEventBuilder;
 
 /**
  * A term's per-key state outside the queue. It also decides when each key is reconciled again. A
@@ -27,8 +28,6 @@ final class KeyStates {
 
   /** A retry-after below the backoff is followed until the backoff has reached this. */
   private static final long RETRY_AFTER_FLOOR_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  private static final Log LOG = Log.of(KeyStates.class);
 
   private final String controller;
   private final Scheduler time;
@@ -195,8 +194,11 @@ final class KeyStates {
     return KeyQueue.pauseNanos(failures, time.random());
   }
 
-  private Log.Entry log(String name) {
-    return LOG.atWarn().addKeyValue("controller", controller).addKeyValue("key", name);
+  private LoggingEventBuilder log(String name) {
+    return LoggerFactory.getLogger(KeyStates.class)
+        .atWarn()
+        .addKeyValue("controller", controller)
+        .addKeyValue("key", name);
   }
 
   private String subject(String name, String verb) {

@@ -18,7 +18,6 @@ import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.claim.FailedItems;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
 import java.time.Duration;
 import java.util.List;
@@ -29,6 +28,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import org.slf4j.spi.LoggingEventBuilder;
 
 /**
  * An item that this process owns, from its first attempt until the store has recorded its outcome.
@@ -36,8 +37,6 @@ import org.jspecify.annotations.Nullable;
  * is given up only on evidence against it: its worker threw, or its owners were lost. Thread-safe.
  */
 final class PoolItem implements Job {
-  private static final Log LOG = Log.of(PoolItem.class);
-
   /** The author of a change that results from the end of a lease or a drain. */
   private static final String STORE = "store";
 
@@ -416,8 +415,9 @@ final class PoolItem implements Job {
         });
   }
 
-  private Log.Entry log() {
-    return LOG.atWarn()
+  private LoggingEventBuilder log() {
+    return LoggerFactory.getLogger(PoolItem.class)
+        .atWarn()
         .addKeyValue("pool", setting.pool())
         .addKeyValue("item", item())
         .addKeyValue("epoch", epoch());

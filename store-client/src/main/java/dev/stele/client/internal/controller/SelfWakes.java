@@ -7,7 +7,6 @@ import dev.stele.client.controller.Controller.Trouble;
 import dev.stele.client.controller.Next;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +14,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decides when a change reconciles a key, so that no loop runs at full speed or unnoticed. The
@@ -31,8 +31,6 @@ final class SelfWakes {
 
   /** How long the watch has to deliver a write. A later delivery counts as another writer's. */
   private static final long KEEP_NANOS = TimeUnit.SECONDS.toNanos(30);
-
-  private static final Log LOG = Log.of(SelfWakes.class);
 
   private final String owner;
   private final String kind;
@@ -197,7 +195,8 @@ final class SelfWakes {
     Optional<Trouble> trouble = key.logged ? Optional.empty() : key.trouble(name, now);
     if (trouble.isPresent()) {
       key.logged = true;
-      LOG.atWarn()
+      LoggerFactory.getLogger(SelfWakes.class)
+          .atWarn()
           .addKeyValue("key", name)
           .log(owner + ": the key " + name + " " + trouble.get().reason());
     }

@@ -4,7 +4,6 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.Calls;
 import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.controller.WorkThreads.Running;
-import dev.stele.client.internal.log.Log;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -19,10 +18,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** Work threads backed by JVM threads. */
 public final class SystemThreads implements WorkThreads {
-  private static final Log LOG = Log.of(SystemThreads.class);
   private static final long IDLE_SECONDS = 10;
   private static final int MAX_FRAMES = 40;
 
@@ -206,7 +205,10 @@ public final class SystemThreads implements WorkThreads {
             now.runAlone();
           } catch (RuntimeException | Error e) {
             // Tasks report their own failures. Whatever this is, the next task must still run.
-            LOG.atError().setCause(e).log("a work thread of the controller kit failed: " + e);
+            LoggerFactory.getLogger(SystemThreads.class)
+                .atError()
+                .setCause(e)
+                .log("a work thread of the controller kit failed: " + e);
           }
         }
       } finally {

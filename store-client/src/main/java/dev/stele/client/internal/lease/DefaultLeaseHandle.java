@@ -17,7 +17,6 @@ import dev.stele.client.internal.call.StatusFutures;
 import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.concurrent.JvmExit;
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.EpochTracker;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -36,6 +35,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * A lease as its holder sees it. The owner's queries delegate to {@link LeaseDeadline}. Listeners
@@ -44,7 +44,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class DefaultLeaseHandle implements LeaseHandle {
   private static final int MAX_HOLDER_BYTES = 256;
-  private static final Log LOG = Log.of(DefaultLeaseHandle.class);
 
   /** A blocked listener misses further renewals, so that its queue stays bounded. */
   static final int MAX_QUEUED_RENEWALS = 64;
@@ -131,7 +130,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
         new SerialExecutor(
             threads.listeners(),
             failure ->
-                LOG.atError()
+                LoggerFactory.getLogger(DefaultLeaseHandle.class)
+                    .atError()
                     .setCause(failure)
                     .log(
                         "cannot notify the listeners of a lease because of a bug in this"
@@ -160,7 +160,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
     try {
       call.run();
     } catch (RuntimeException | Error e) {
-      LOG.atError()
+      LoggerFactory.getLogger(DefaultLeaseHandle.class)
+          .atError()
           .setCause(e)
           .addKeyValue("lease", ref.name())
           .addKeyValue("token", ref.token())

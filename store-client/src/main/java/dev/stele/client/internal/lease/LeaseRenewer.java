@@ -6,7 +6,6 @@ import dev.stele.client.LeaseRef;
 import dev.stele.client.LeaseState;
 import dev.stele.client.LeaseStatus;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.Backoff;
 import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
@@ -25,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongFunction;
+import org.slf4j.LoggerFactory;
 
 /**
  * Renews all leases of a client over one stream, and reports when one is in doubt or lost.
@@ -49,8 +49,6 @@ final class LeaseRenewer {
   static final int RENEWALS_A_TTL = 3;
 
   private static final double JITTER = 0.1;
-
-  private static final Log LOG = Log.of(LeaseRenewer.class);
 
   private final int maxLeases;
   private final Scheduler scheduler;
@@ -355,7 +353,10 @@ final class LeaseRenewer {
    * them.
    */
   private void fault(Thread thread, Throwable failure) {
-    LOG.atError().setCause(failure).log("leases are lost because of a bug in this client");
+    LoggerFactory.getLogger(LeaseRenewer.class)
+        .atError()
+        .setCause(failure)
+        .log("leases are lost because of a bug in this client");
     loseAll(LeaseLoss.CLIENT_CLOSED, "a bug in this client: " + failure);
   }
 

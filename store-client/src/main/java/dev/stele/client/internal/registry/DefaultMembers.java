@@ -29,7 +29,6 @@ import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.facts.PrefixCache;
 import dev.stele.client.internal.facts.PrefixCache.Listener;
 import dev.stele.client.internal.lease.DefaultLeases;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Member;
@@ -46,11 +45,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** The members, for a client. Thread-safe. */
 public final class DefaultMembers implements Members {
-  private static final Log LOG = Log.of(DefaultMembers.class);
-
   private final MemberRpc calls;
   private final PendingGrants grants;
   private final DefaultLeases leases;
@@ -103,7 +101,8 @@ public final class DefaultMembers implements Members {
     LeaseLoss loss = end.loss().orElse(LeaseLoss.EXPIRED);
     if (loss == LeaseLoss.EXPIRED || loss == LeaseLoss.FENCED) {
       String why = loss + (end.detail().isEmpty() ? "" : ": " + end.detail());
-      LOG.atWarn()
+      LoggerFactory.getLogger(DefaultMembers.class)
+          .atWarn()
           .addKeyValue("member", member)
           .log("member " + member + " has lost its registration and must register again: " + why);
     }

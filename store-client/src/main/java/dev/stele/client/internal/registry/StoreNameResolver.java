@@ -6,7 +6,6 @@ import dev.stele.client.ServiceWatch;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.HostPort;
 import dev.stele.client.kind.Endpoint;
 import io.grpc.Attributes;
@@ -29,6 +28,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Gives a gRPC channel the endpoints of one service, by watching them in the store. While the store
@@ -54,8 +54,6 @@ final class StoreNameResolver extends NameResolver {
 
   /** How often hosts are looked up again while one of them is unknown. */
   static final long REFRESH_SECONDS = 10;
-
-  private static final Log LOG = Log.of(StoreNameResolver.class);
 
   private final SharedClients stores;
   private final StoreTarget target;
@@ -199,7 +197,8 @@ final class StoreNameResolver extends NameResolver {
   }
 
   private void ended(Throwable cause) {
-    LOG.atWarn()
+    LoggerFactory.getLogger(StoreNameResolver.class)
+        .atWarn()
         .setCause(cause)
         .addKeyValue("service", service)
         .log("the endpoint watch of service " + service + " failed; restarting it");
@@ -244,8 +243,6 @@ final class StoreNameResolver extends NameResolver {
    * @param unknown whether one of the hosts is unknown
    */
   record ResolvedHosts(List<EquivalentAddressGroup> groups, boolean unknown) {
-    private static final Log LOG = Log.of(ResolvedHosts.class);
-
     /** Looks up hosts, which can take long. */
     @FunctionalInterface
     interface Names {
@@ -263,7 +260,8 @@ final class StoreNameResolver extends NameResolver {
             groups.add(new EquivalentAddressGroup(addresses(endpoint.address(), names)));
           } catch (UnknownHostException e) {
             unknown = true;
-            LOG.atWarn()
+            LoggerFactory.getLogger(ResolvedHosts.class)
+                .atWarn()
                 .addKeyValue("endpoint", endpoint.address())
                 .setCause(e)
                 .log("cannot resolve endpoint " + endpoint.address());

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.replica;
 
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.replica.ReplicaStatus;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -10,11 +9,10 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.slf4j.LoggerFactory;
 
 /** The current problems of a replica. Each is logged when it begins. Thread-safe. */
 final class ReplicaProblems {
-  private static final Log LOG = Log.of(ReplicaProblems.class);
-
   final String selected;
   private final Map<About, String> troubles = new EnumMap<>(About.class);
   private final Deque<String> passedOver = new ArrayDeque<>();
@@ -42,7 +40,8 @@ final class ReplicaProblems {
 
   synchronized void begin(About about, String trouble) {
     if (!trouble.equals(troubles.put(about, trouble)) && (!closed || about == About.COPY)) {
-      LOG.atWarn()
+      LoggerFactory.getLogger(ReplicaProblems.class)
+          .atWarn()
           .addKeyValue("about", about)
           .addKeyValue("reason", trouble)
           .log("the replica of " + selected + " cannot " + about.step + ": " + trouble);
@@ -65,7 +64,8 @@ final class ReplicaProblems {
 
   /** A snapshot file could not be used. */
   synchronized void passOver(String file) {
-    LOG.atWarn()
+    LoggerFactory.getLogger(ReplicaProblems.class)
+        .atWarn()
         .addKeyValue("file", file)
         .log("the replica of " + selected + " skips a snapshot that it cannot use: " + file);
     if (passedOver.size() == ReplicaStatus.MAX_PASSED_OVER) {

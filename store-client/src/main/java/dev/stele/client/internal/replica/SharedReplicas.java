@@ -2,7 +2,6 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.replica.Replicas.DefaultReplicaBuilder;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -14,14 +13,13 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Replicas shared by several informers of one client, so that equal selections cost one connection
  * and one copy of the facts. Thread-safe.
  */
 final class SharedReplicas {
-  private static final Log LOG = Log.of(SharedReplicas.class);
-
   private final Map<ReplicaKey, Shared> open = new HashMap<>();
 
   /** Informers with equal values share a replica. */
@@ -96,7 +94,8 @@ final class SharedReplicas {
           new SerialExecutor(
               shared.replica.executor(),
               fault ->
-                  LOG.atError()
+                  LoggerFactory.getLogger(SharedReplicas.class)
+                      .atError()
                       .setCause(fault)
                       .log(
                           "the informer of "

@@ -9,7 +9,6 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.background.ApplicationCode.Outcome;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.replica.StateApplier;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.replica.Replica;
@@ -24,14 +23,13 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * A replica of one fact whose validator applies the settings, so readers of the replica see only
  * what the program has applied.
  */
 public final class DefaultLiveConfig<T> implements LiveConfig<T> {
-  private static final Log LOG = Log.of(DefaultLiveConfig.class);
-
   private final FactKey<ConfigDocument> key;
   private final LiveConfigBuilder.Parser<? extends T> parser;
   private final LiveConfigBuilder.Change<? super T> change;
@@ -75,7 +73,8 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
     // A refused version is offered again every minute.
     if (!reason.equals(logged)) {
       logged = reason;
-      LOG.atWarn()
+      LoggerFactory.getLogger(DefaultLiveConfig.class)
+          .atWarn()
           .setCause(outcome.failure())
           .addKeyValue("key", key)
           .addKeyValue("revision", view.revision())

@@ -2,7 +2,6 @@
 package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.DiscoveredNodes.Term;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.ArrayList;
@@ -12,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * All endpoints of the cluster, and which one leads. Thread-safe; {@link #pick} takes no lock.
@@ -23,7 +23,6 @@ import org.jspecify.annotations.Nullable;
 public final class Endpoints {
 
   private static final long CLOSE_NANOS = TimeUnit.SECONDS.toNanos(5);
-  private static final Log LOG = Log.of(Endpoints.class);
 
   private final List<EndpointConnection> configured;
   private final DiscoveredNodes nodes;
@@ -289,7 +288,8 @@ public final class Endpoints {
     leader = new Leader(endpoint, term);
     nodes.leads(endpoint.address(), term);
     if (known == null || known.endpoint != endpoint) {
-      LOG.atDebug()
+      LoggerFactory.getLogger(Endpoints.class)
+          .atDebug()
           .addKeyValue("endpoint", endpoint)
           .addKeyValue("term", term.number())
           .log("the leader of term " + term.number() + " is at " + endpoint);

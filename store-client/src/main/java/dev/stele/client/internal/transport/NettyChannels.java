@@ -2,7 +2,6 @@
 package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Part;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
 import dev.stele.tls.HostResolver;
 import dev.stele.tls.TlsContext;
@@ -31,6 +30,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
+import org.slf4j.LoggerFactory;
 
 /** Makes connections over TCP, with their own transport threads. */
 public final class NettyChannels implements ChannelFactory, AutoCloseable {
@@ -154,7 +154,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
           .get()
           .takeReloadFailure()
           .ifPresent(why ->
-              Log.of(NettyChannels.class)
+              LoggerFactory.getLogger(NettyChannels.class)
                   .atWarn()
                   .log("cannot reload the certificates, keeping the previous ones: " + why));
     }

@@ -6,7 +6,6 @@ import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure.Parser;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
@@ -17,6 +16,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * A stream that outlives its node: when a call breaks, the next one is opened, at the endpoint and
@@ -29,8 +29,6 @@ import org.jspecify.annotations.Nullable;
  * @param <C> one call to one node
  */
 public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>> {
-  private static final Log LOG = Log.of(ReconnectingStream.class);
-
   private final String name;
   private final EpochTracker epochs;
   private final Scheduler scheduler;
@@ -204,7 +202,8 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       delayNanos = (long) (maxBackoffNanos() * (1 + scheduler.random()) / 2);
     }
     backingOff = true;
-    LOG.atDebug()
+    LoggerFactory.getLogger(ReconnectingStream.class)
+        .atDebug()
         .addKeyValue("endpoint", ended.endpoint())
         .addKeyValue("delayNanos", delayNanos)
         .addKeyValue("reason", failure.exception().getMessage())

@@ -4,7 +4,6 @@ package dev.stele.client.internal.transport;
 import com.google.protobuf.Any;
 import com.google.rpc.ErrorInfo;
 import dev.stele.client.error.Reason;
-import dev.stele.client.internal.log.Log;
 import dev.stele.tls.AccessToken;
 import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
@@ -24,6 +23,7 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The access token that authenticates this client. A token file is reread every ten seconds while
@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * current one is kept. Thread-safe.
  */
 public final class TokenSource implements ClientInterceptor {
-  private static final Log LOG = Log.of(TokenSource.class);
   private static final long REFRESH_NANOS = TlsContext.REFRESH_EVERY.toNanos();
 
   /** The header that carries the token. */
@@ -113,7 +112,8 @@ public final class TokenSource implements ClientInterceptor {
         shown = new NumberedToken(next, before.number() + 1);
       }
     } catch (IllegalArgumentException unusable) {
-      LOG.atWarn()
+      LoggerFactory.getLogger(TokenSource.class)
+          .atWarn()
           .addKeyValue("reason", unusable.getMessage())
           .log(
               "cannot reload the access token, keeping the previous one: " + unusable.getMessage());

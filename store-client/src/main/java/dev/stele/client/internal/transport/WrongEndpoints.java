@@ -4,13 +4,11 @@ package dev.stele.client.internal.transport;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
-import dev.stele.client.internal.log.Log;
 import dev.stele.proto.v1.ResponseHeader;
+import org.slf4j.LoggerFactory;
 
 /** Treats a node of another cluster, or from before a restore, like a node that is down. */
 public record WrongEndpoints(EpochTracker epochs, Endpoints endpoints) {
-  private static final Log LOG = Log.of(WrongEndpoints.class);
-
   /** Ends the message of an error that lasts until the application acts. */
   static final String REMEDY =
       ". If the store was restored, restart this program, or have it discard its cached state and"
@@ -54,7 +52,10 @@ public record WrongEndpoints(EpochTracker epochs, Endpoints endpoints) {
             + ", which is of another cluster or an earlier epoch: "
             + why.getMessage();
     if (endpoint.wrong(nowNanos)) {
-      LOG.atWarn().addKeyValue("endpoint", endpoint).log(message);
+      LoggerFactory.getLogger(WrongEndpoints.class)
+          .atWarn()
+          .addKeyValue("endpoint", endpoint)
+          .log(message);
     }
     boolean unused = areAllWrong(nowNanos);
     return CallFailure.elsewhere(new UnavailableException(Reason.NO_QUORUM, message, null, why));

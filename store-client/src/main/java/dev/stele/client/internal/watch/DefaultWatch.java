@@ -8,7 +8,6 @@ import dev.stele.client.WatchStatus;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.watch.EventSequence.Delivery;
 import dev.stele.client.internal.watch.Subscription.FreshnessListener;
 import dev.stele.proto.v1.ReportApplied;
@@ -18,14 +17,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * A watch as its owner and its listener see it. The owner may call from any thread. Calls of the
  * listener go through a {@link SerialExecutor}, to which only the connection's context adds.
  */
 final class DefaultWatch implements Watch {
-  private static final Log LOG = Log.of(DefaultWatch.class);
-
   private final Subscription watch;
   private final WatchConnection connection;
   private final @Nullable String name;
@@ -129,7 +127,8 @@ final class DefaultWatch implements Watch {
 
   /** The listener threw an exception. Runs on the listener's thread. */
   private void listenerFailed(Throwable failure) {
-    LOG.atError()
+    LoggerFactory.getLogger(DefaultWatch.class)
+        .atError()
         .setCause(failure)
         .addKeyValue("watcher", name)
         .addKeyValue("position", position)

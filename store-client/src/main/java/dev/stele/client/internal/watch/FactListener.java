@@ -9,13 +9,13 @@ import dev.stele.client.WatchEvent;
 import dev.stele.client.WatchInitial;
 import dev.stele.client.WatchListener;
 import dev.stele.client.internal.check.Names;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.FactKind;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.slf4j.LoggerFactory;
 
 /**
  * Passes events to a consumer one at a time. Facts of the initial state arrive as puts. The
@@ -23,8 +23,6 @@ import java.util.function.Consumer;
  * puts of what changed, and deletes of what is gone.
  */
 public final class FactListener<T> implements WatchListener {
-  private static final Log LOG = Log.of(FactListener.class);
-
   private final FactKind<T> kind;
   private final Consumer<? super FactEvent<T>> listener;
   private final boolean deletes;
@@ -67,7 +65,8 @@ public final class FactListener<T> implements WatchListener {
   public void onInitial(WatchInitial page) {
     if (missesDeletes) {
       missesDeletes = false;
-      LOG.atWarn()
+      LoggerFactory.getLogger(FactListener.class)
+          .atWarn()
           .log(
               "a watch of kind "
                   + kind.name()

@@ -10,7 +10,6 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.check.ClientClosed;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.Backoff;
 import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.RetryPolicy;
@@ -31,6 +30,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * One watch over all its streams: what it asks nodes for, and what it does with their answers. Runs
@@ -62,8 +62,6 @@ public final class Subscription {
    * After this many refusals by relays without a leader, an old initial state is better than none.
    */
   private static final int CUT_OFF_RELAYS_MAX = 2;
-
-  private static final Log LOG = Log.of(Subscription.class);
 
   private final WatchSpec spec;
   private final LongSupplier incarnations;
@@ -278,7 +276,8 @@ public final class Subscription {
       }
       case ENDED -> over(problem(message.getEnded().getProblem()));
       default ->
-          LOG.atDebug()
+          LoggerFactory.getLogger(Subscription.class)
+              .atDebug()
               .addKeyValue("watch", id)
               .log("ignoring a watch message of an unknown type from " + endpoint);
     }
@@ -415,7 +414,8 @@ public final class Subscription {
       over(problem);
       return;
     }
-    LOG.atWarn()
+    LoggerFactory.getLogger(Subscription.class)
+        .atWarn()
         .addKeyValue("watcher", spec.name())
         .addKeyValue("reason", problem.getMessage())
         .log(

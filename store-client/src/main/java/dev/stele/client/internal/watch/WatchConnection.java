@@ -9,7 +9,6 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.Endpoints;
@@ -26,14 +25,13 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Watches that share one stream, to a fixed node or to any available one. When the stream breaks,
  * they back off together and resume on another node.
  */
 final class WatchConnection extends ReconnectingStream<WatchStream> {
-  private static final Log LOG = Log.of(WatchConnection.class);
-
   private final SynchronizationContext context;
   private final Set<Subscription> members = new LinkedHashSet<>();
   private final Executor listeners;
@@ -232,7 +230,10 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
 
   /** Handles a bug in this client: it is better to fail a watch than to let it stall silently. */
   private void fault(Thread thread, Throwable failure) {
-    LOG.atError().setCause(failure).log("watches fail because of a bug in this client");
+    LoggerFactory.getLogger(WatchConnection.class)
+        .atError()
+        .setCause(failure)
+        .log("watches fail because of a bug in this client");
     all().forEach(watch -> watch.fail(failure));
   }
 
