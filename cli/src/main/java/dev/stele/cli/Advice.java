@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import dev.stele.client.error.ErrorCause;
 import dev.stele.client.error.Reason;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The next step after an error. One reason can have several causes, so it depends on the command.
@@ -18,8 +20,9 @@ final class Advice {
   private Advice() {}
 
   /** The most specific advice for the command with these arguments. */
-  static String after(List<String> arguments, Reason reason, String message) {
-    return forCause(arguments, reason, message)
+  static String after(
+      List<String> arguments, Reason reason, @Nullable ErrorCause cause, @Nullable String field) {
+    return forCause(arguments, reason, cause, field)
         .or(() -> forCommand(arguments.isEmpty() ? "" : arguments.get(0), reason))
         .map(specific -> UNCHANGED + specific)
         .orElseGet(() -> on(reason));
@@ -31,25 +34,26 @@ final class Advice {
     return ExitCode.of(reason) == ExitCode.UNKNOWN ? step : UNCHANGED + step;
   }
 
-  private static Optional<String> forCause(List<String> arguments, Reason reason, String message) {
-    if (reason == Reason.FORBIDDEN && message.contains(" is denied")) {
+  private static Optional<String> forCause(
+      List<String> arguments, Reason reason, @Nullable ErrorCause cause, @Nullable String field) {
+    if (cause == ErrorCause.CALLER_DENIED) {
       return Optional.of(
           "No role overrides a denial: an admin can find it with 'stele auth list' and lift it"
               + " with 'stele auth allow NAME'.");
     }
-    if (reason == Reason.FORBIDDEN
-        && message.startsWith("anonymous ")
-        && message.endsWith("role admin")) {
+    if (cause == ErrorCause.ANONYMOUS_CALLER
+        && (arguments.contains("auth")
+            || arguments.contains("tenant")
+            || arguments.contains("doctor"))) {
       return Optional.of(
           "An admin needs --ca with --cert or --token-file; see docs/operations/security.md. To try it"
               + " locally, run 'stele dev --stop', then 'stele dev --secure --detach --data .stele/secure',"
               + " and export the variables that it prints.");
     }
-    if (reason == Reason.FORBIDDEN && message.startsWith("anonymous ")) {
+    if (cause == ErrorCause.ANONYMOUS_CALLER) {
       return Optional.of(step(Reason.UNAUTHENTICATED));
     }
-    if (reason == Reason.UNAUTHENTICATED
-        && message.contains("accepts TLS only")
+    if (cause == ErrorCause.TLS_REQUIRED
         && arguments.stream().anyMatch(word -> word.startsWith("--endpoints"))) {
       return Optional.of(
           step(reason)
@@ -59,21 +63,18 @@ final class Advice {
         && (arguments.contains("diff") || arguments.contains("revert"))) {
       return Optional.of("Choose a later revision or time, or a backup with --from SNAPSHOT.");
     }
-    if (reason == Reason.COMPACTED && message.contains("oldest available time")) {
+    if (cause == ErrorCause.TIME_UNAVAILABLE) {
       return Optional.of("Choose a later time; see docs/operations/compaction.md.");
     }
-    if (reason == Reason.INVALID_FIELD && message.contains("Facts/Revision is not supported")) {
-      return Optional.of(
-          "This node's release has no times: use a revision, or upgrade the cluster.");
-    }
+
     if (reason == Reason.COMPACTED && arguments.contains("--at")) {
       return Optional.of(step(reason));
     }
-    if (reason == Reason.STORE_FULL && message.contains("DISK_LOW")) {
+    if (cause == ErrorCause.DISK_LOW) {
       return Optional.of("Free disk space; see docs/operations/troubleshoot.md#low-disk-space.");
     }
     if (reason == Reason.FENCED
-        && message.startsWith("incarnation ")
+        && "member.incarnation".equals(field)
         && arguments.contains("register")) {
       return Optional.of(
           "Register with a higher --incarnation, or without one. 'stele member show NAME' shows"

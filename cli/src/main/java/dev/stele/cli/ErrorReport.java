@@ -6,6 +6,7 @@ import dev.stele.cli.output.OutputFormat;
 import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Results;
 import dev.stele.cli.output.Secrets;
+import dev.stele.client.error.ErrorCause;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
@@ -79,6 +80,7 @@ final class ErrorReport {
               : ErrorType.of(refused.reason()),
           refused.getMessage(),
           refused.field().orElse(null),
+          refused.errorCause().orElse(null),
           refused.mayHaveHappened());
     }
     if (failure instanceof CliException own) {
@@ -179,15 +181,24 @@ final class ErrorReport {
   }
 
   /** More specific advice replaces the general advice for one of the store's reasons. */
-  private String advice(ErrorType type, String message) {
+  private String advice(ErrorType type, @Nullable ErrorCause cause, @Nullable String field) {
     return Arrays.stream(Reason.values())
         .filter(reason -> type.equals(ErrorType.of(reason)))
         .findAny()
-        .map(reason -> Advice.after(arguments, reason, message))
+        .map(reason -> Advice.after(arguments, reason, cause, field))
         .orElse(type.advice());
   }
 
   private int report(ErrorType type, String full, @Nullable String field, boolean mayHaveHappened) {
+    return report(type, full, field, null, mayHaveHappened);
+  }
+
+  private int report(
+      ErrorType type,
+      String full,
+      @Nullable String field,
+      @Nullable ErrorCause cause,
+      boolean mayHaveHappened) {
     Optional<Suggester.Suggestion> suggestion =
         isMistake(type) ? suggester.after(type.reason(), full) : Optional.empty();
     // A guess by spelling, or the store's general advice, would contradict the suggestion.
@@ -209,7 +220,8 @@ final class ErrorReport {
       terminal.err().println("stele: " + type.reason() + ": " + where + Printable.lines(message));
       terminal
           .err()
-          .println("       " + suggestion.map(this::advice).orElseGet(() -> advice(type, message)));
+          .println(
+              "       " + suggestion.map(this::advice).orElseGet(() -> advice(type, cause, field)));
     }
     terminal.err().flush();
     return type.exitCode();

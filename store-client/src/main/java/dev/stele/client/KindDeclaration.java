@@ -131,7 +131,8 @@ final class KindDeclaration {
             + wanted.bodyType().name().toLowerCase(Locale.ROOT)
             + (schema.isEmpty() ? "`" : " --schema FILE` with the schema " + schema),
         refusal.field().orElse(null),
-        refusal);
+        refusal,
+        refusal.errorCause().orElse(null));
   }
 
   private static KindPolicy checked(String kind, KindPolicy declared, KindPolicy stored) {

@@ -46,10 +46,12 @@ abstract class AuthSubcommand extends StoreCommand {
     try {
       return work(client);
     } catch (ForbiddenException refused) {
-      String message = String.valueOf(refused.getMessage());
-      throw message.contains(" may not ")
-          ? new CliException(Reason.FORBIDDEN, message + ": this requires the role admin", null)
-          : refused;
+      if (!refused.lacksPermission()) {
+        throw refused;
+      }
+      String message = refused.getMessage() + ": this requires the role admin";
+      throw new ForbiddenException(
+          Reason.FORBIDDEN, message, null, refused, refused.errorCause().orElse(null));
     }
   }
 
@@ -101,8 +103,7 @@ abstract class AuthSubcommand extends StoreCommand {
     try {
       return await(txn.commit()).succeeded();
     } catch (RefusedException refused) {
-      if (refused instanceof ForbiddenException
-          && String.valueOf(refused.getMessage()).contains(" may not ")) {
+      if (refused instanceof ForbiddenException forbidden && forbidden.errorCause().isPresent()) {
         throw refused;
       }
       throw new CliException(

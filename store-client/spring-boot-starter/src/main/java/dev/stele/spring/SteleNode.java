@@ -8,7 +8,6 @@ import dev.stele.server.boot.StartException;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.lifecycle.Founding;
-import dev.stele.server.lifecycle.NonMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -125,9 +124,7 @@ public final class SteleNode implements AutoCloseable {
    * has returned without its data stops being only a client when it is added again.
    */
   public boolean isClientOnly() {
-    return runsNoNode()
-        || (!config.cluster().join()
-            && server().whyNotReady().orElse("").contains(NonMember.OBSTACLE));
+    return runsNoNode() || (!config.cluster().join() && server().isNonMember());
   }
 
   /** Empty unless this instance is listed, and only a client nevertheless. */

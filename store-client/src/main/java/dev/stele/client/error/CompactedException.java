@@ -10,7 +10,12 @@ public final class CompactedException extends RefusedException {
   private final long floor;
 
   public CompactedException(String message, @Nullable String field, long floor) {
-    super(Reason.COMPACTED, message, field, null);
+    this(message, field, floor, null);
+  }
+
+  public CompactedException(
+      String message, @Nullable String field, long floor, @Nullable ErrorCause errorCause) {
+    super(Reason.COMPACTED, message, field, null, errorCause);
     this.floor = floor;
   }
 

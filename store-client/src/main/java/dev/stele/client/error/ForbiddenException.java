@@ -9,6 +9,23 @@ public final class ForbiddenException extends RefusedException {
 
   public ForbiddenException(
       Reason reason, String message, @Nullable String field, @Nullable Throwable cause) {
-    super(reason, message, field, cause);
+    this(reason, message, field, cause, null);
+  }
+
+  public ForbiddenException(
+      Reason reason,
+      String message,
+      @Nullable String field,
+      @Nullable Throwable cause,
+      @Nullable ErrorCause errorCause) {
+    super(reason, message, field, cause, errorCause);
+  }
+
+  /** Whether the caller lacks a role that allows the call. */
+  public boolean lacksPermission() {
+    return errorCause()
+        .filter(
+            cause -> cause == ErrorCause.MISSING_PERMISSION || cause == ErrorCause.ANONYMOUS_CALLER)
+        .isPresent();
   }
 }

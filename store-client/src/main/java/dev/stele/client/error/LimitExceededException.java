@@ -17,7 +17,7 @@ public final class LimitExceededException extends RefusedException {
 
   public LimitExceededException(
       Reason reason, String message, @Nullable String field, @Nullable Duration retryAfter) {
-    this(reason, message, field, retryAfter, null);
+    this(reason, message, field, retryAfter, null, null);
   }
 
   public LimitExceededException(
@@ -25,8 +25,9 @@ public final class LimitExceededException extends RefusedException {
       String message,
       @Nullable String field,
       @Nullable Duration retryAfter,
-      @Nullable String tenant) {
-    super(reason, message, field, null);
+      @Nullable String tenant,
+      @Nullable ErrorCause errorCause) {
+    super(reason, message, field, null, errorCause);
     this.retryAfter = retryAfter;
     this.tenant = tenant;
   }

@@ -14,7 +14,12 @@ public final class OutcomeUnknownException extends SteleException {
   private static final long serialVersionUID = 1;
 
   public OutcomeUnknownException(String message, @Nullable Throwable cause) {
-    super(Reason.OUTCOME_UNKNOWN, message, null, cause);
+    this(message, cause, null);
+  }
+
+  public OutcomeUnknownException(
+      String message, @Nullable Throwable cause, @Nullable ErrorCause errorCause) {
+    super(Reason.OUTCOME_UNKNOWN, message, null, cause, errorCause);
   }
 
   /** Always true. */

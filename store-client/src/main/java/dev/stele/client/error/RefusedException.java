@@ -27,6 +27,15 @@ public abstract sealed class RefusedException extends SteleException
     super(reason, message, field, cause);
   }
 
+  RefusedException(
+      Reason reason,
+      String message,
+      @Nullable String field,
+      @Nullable Throwable cause,
+      @Nullable ErrorCause errorCause) {
+    super(reason, message, field, cause, errorCause);
+  }
+
   /** Always false. */
   @Override
   public final boolean mayHaveHappened() {

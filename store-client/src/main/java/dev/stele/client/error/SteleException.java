@@ -23,9 +23,20 @@ public abstract sealed class SteleException extends RuntimeException
 
   private final Reason reason;
   private final @Nullable String field;
+  private final @Nullable ErrorCause errorCause;
 
   SteleException(Reason reason, String message, @Nullable String field, @Nullable Throwable cause) {
+    this(reason, message, field, cause, null);
+  }
+
+  SteleException(
+      Reason reason,
+      String message,
+      @Nullable String field,
+      @Nullable Throwable cause,
+      @Nullable ErrorCause errorCause) {
     super(message, cause, true, false);
+    this.errorCause = errorCause;
     this.reason = Objects.requireNonNull(reason, "reason");
     this.field = field == null || field.isEmpty() ? null : field;
   }
@@ -33,6 +44,11 @@ public abstract sealed class SteleException extends RuntimeException
   /** The reason. */
   public final Reason reason() {
     return reason;
+  }
+
+  /** Tells apart errors of one reason; empty if the node has named no cause. */
+  public final Optional<ErrorCause> errorCause() {
+    return Optional.ofNullable(errorCause);
   }
 
   /** The invalid field of the request, as the protocol names it; empty if there is none. */

@@ -160,17 +160,17 @@ public final class SnapshotSaver {
       Start start = start();
       return recipients.encrypting(plain -> copy(start, plain)).writeTo(out);
     } catch (ForbiddenException refused) {
-      String message = String.valueOf(refused.getMessage());
-      if (!kinds.isEmpty() || !message.contains(" may not ")) {
+      if (!kinds.isEmpty() || !refused.lacksPermission()) {
         throw refused;
       }
       throw new ForbiddenException(
           refused.reason(),
-          message
+          refused.getMessage()
               + ": a full backup needs the built-in role backup ('stele auth grant backup NAME') or"
               + " admin",
           null,
-          refused);
+          refused,
+          refused.errorCause().orElse(null));
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.stele.server.admission;
 
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
@@ -38,9 +39,10 @@ final class BurstLimit {
     }
     return Optional.of(
         Refusal.of(
-            Reason.STORE_FULL,
-            "",
-            "DISK_LOW: the writes in flight would use up storage.reserve. Retry, or free disk space"));
+                Reason.STORE_FULL,
+                "",
+                "DISK_LOW: the writes in flight would use up storage.reserve. Retry, or free disk space")
+            .because(Cause.DISK_LOW));
   }
 
   private static long putBytes(List<Footprint.Step> steps) {

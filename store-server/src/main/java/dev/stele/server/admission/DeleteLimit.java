@@ -2,6 +2,7 @@
 package dev.stele.server.admission;
 
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Footprint.DeleteStep;
@@ -135,10 +136,11 @@ final class DeleteLimit {
             + " keys at a time and compact after each delete. Retry while the leader frees their space."
             + " Or free disk space";
     return new Refusal(
-        Reason.STORE_FULL,
-        "",
-        message,
-        new TreeMap<>(Map.of(Refusal.MAX_KEYS, Long.toString(keys))));
+            Reason.STORE_FULL,
+            "",
+            message,
+            new TreeMap<>(Map.of(Refusal.MAX_KEYS, Long.toString(keys))))
+        .because(Cause.DISK_LOW);
   }
 
   /** The space that deleting some keys takes. A scan stops once that exceeds the limit. */

@@ -4,6 +4,7 @@ package dev.stele.server.admission;
 import dev.stele.server.admission.DiskSpaceGuard.QuorumSpace.Disk;
 import dev.stele.server.admission.DiskSpaceGuard.QuorumSpace.Voter;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
@@ -90,7 +91,8 @@ public final class DiskSpaceGuard {
     Optional<String> reason = alarms.isRaised(Alarm.DISK_LOW) ? own() : obstacle;
     return reason.isEmpty() || !footprint.addsData()
         ? Optional.empty()
-        : Optional.of(Refusal.of(Reason.STORE_FULL, "", message(reason.get())));
+        : Optional.of(
+            Refusal.of(Reason.STORE_FULL, "", message(reason.get())).because(Cause.DISK_LOW));
   }
 
   private Optional<String> own() {

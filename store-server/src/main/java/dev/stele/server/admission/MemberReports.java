@@ -109,8 +109,7 @@ public final class MemberReports {
     }
     Optional<Fact> member = Members.boundTo(view, lease.name());
     if (member.isEmpty()) {
-      return Evaluated.ended(
-          new ReportOutcome.Refused("no member is bound to lease " + lease.name()));
+      return Evaluated.ended(new ReportOutcome.Lost("no member is bound to lease " + lease.name()));
     }
     return new Evaluated(
         rule.weight(Members.record(member.get()), report), new ReportOutcome.Unchanged());
@@ -166,7 +165,8 @@ public final class MemberReports {
       return new ReportOutcome.Written(updated.revision());
     }
     Refusal refusal = (Refusal) result;
-    return refusal.reason() == Reason.FENCED
+    // NOT_FOUND: the lease has outlived the member's fact.
+    return refusal.reason() == Reason.FENCED || refusal.reason() == Reason.NOT_FOUND
         ? new ReportOutcome.Lost(refusal.displayMessage())
         : new ReportOutcome.Refused(refusal.displayMessage());
   }

@@ -435,6 +435,14 @@ public final class StoreServer implements AutoCloseable {
     }
   }
 
+  /**
+   * Whether this node runs without data, and the leader has confirmed that the node is not a
+   * member. The node then waits until an operator adds it.
+   */
+  public boolean isNonMember() {
+    return !stopping.get() && fault().isEmpty() && lifecycle.state().isNonMember();
+  }
+
   /** For {@link NodeMeters}. */
   void exportMeters(Function<MeterExport.Reading, Runnable> sink) {
     node.exportMeters(sink);

@@ -311,7 +311,7 @@ public final class DiagnosticsService {
     if (context
         .accesses()
         .refuses(verdict, call.caller().principal(), Need.Fixed.ADMIN, () -> why)) {
-      throw new RefusedException(Reason.FORBIDDEN, "", why);
+      throw new RefusedException(Failure.missingPermission(call.caller().principal(), "", why));
     }
     return result(
         dump.get()

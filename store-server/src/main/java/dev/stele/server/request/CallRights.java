@@ -8,7 +8,6 @@ import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.CommandRights.Objection;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
@@ -84,7 +83,7 @@ public final class CallRights {
       Optional<String> why =
           renewalRefusal(snapshot, caller, subject, rights(snapshot, subject), lease);
       if (why.isPresent()) {
-        throw new RefusedException(Reason.FORBIDDEN, "lease", why.get());
+        throw new RefusedException(Failure.missingPermission(subject, "lease", why.get()));
       }
     }
   }
@@ -209,7 +208,7 @@ public final class CallRights {
         .objection(snapshot, subject)
         .filter(found ->
             accesses.refuses(found.verdict(), subject, found.missing(), found.refusal()::message))
-        .map(Objection::refusal);
+        .map(found -> found.refusal().because(subject.permissionCause()));
   }
 
   /**
@@ -238,7 +237,7 @@ public final class CallRights {
       Supplier<String> what) {
     Optional<String> why = refusal(rights, verdict, caller, need, what);
     if (why.isPresent()) {
-      throw new RefusedException(Reason.FORBIDDEN, field, why.get());
+      throw new RefusedException(Failure.missingPermission(caller, field, why.get()));
     }
   }
 

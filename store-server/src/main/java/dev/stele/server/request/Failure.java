@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
 import java.time.Duration;
@@ -35,11 +37,15 @@ public record Failure(
   /** Key in {@link #details}: the leader's address for clients. */
   public static final String LEADER_ENDPOINT = "leaderEndpoint";
 
-  /** Ends a waiting call that its client has refreshed. Clients recognize the message. */
+  /** Key in {@link #details}: the epoch of the node's cluster. */
+  public static final String CLUSTER_EPOCH = "clusterEpoch";
+
+  /** Ends a waiting call that its client has refreshed. A 1.2.0 client compares the message. */
   public static final Failure REPLACED =
       of(
-          Reason.OUTCOME_UNKNOWN,
-          "a retry with the same session and sequence number has replaced this call");
+              Reason.OUTCOME_UNKNOWN,
+              "a retry with the same session and sequence number has replaced this call")
+          .because(Cause.CALL_REPLACED);
 
   public Failure {
     details = Collections.unmodifiableSortedMap(details);
@@ -59,6 +65,11 @@ public record Failure(
         .retryAfter(account.rejected());
   }
 
+  /** A refusal because no role of {@code caller} allows the call. */
+  public static Failure missingPermission(Principal caller, String field, String message) {
+    return of(Reason.FORBIDDEN, field, message).because(caller.permissionCause());
+  }
+
   /** A refusal by the core. */
   public static Failure of(Refusal refusal) {
     return new Failure(
@@ -74,6 +85,10 @@ public record Failure(
     SortedMap<String, String> more = new TreeMap<>(details);
     more.put(key, value);
     return new Failure(reason, field, message, more, retryAfter, deadlinePassed);
+  }
+
+  public Failure because(Cause cause) {
+    return with(Cause.KEY, cause.name());
   }
 
   public Failure at(String otherField) {

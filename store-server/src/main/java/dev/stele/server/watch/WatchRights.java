@@ -133,8 +133,8 @@ final class WatchRights {
     return now.explain(caller.name() + " may not " + what);
   }
 
-  private static Optional<WatchError> refusal(String field, String why) {
-    return Optional.of(WatchError.of(Reason.FORBIDDEN, field, why));
+  private Optional<WatchError> refusal(String field, String why) {
+    return Optional.of(new WatchError(Reason.FORBIDDEN, field, why, 0, caller.permissionCause()));
   }
 
   /** Whether the watch leaves out the changes of {@code key}, although it selects them. */

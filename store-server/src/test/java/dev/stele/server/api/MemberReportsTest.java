@@ -226,12 +226,12 @@ final class MemberReportsTest {
   }
 
   @Test
-  void aMemberThatWasDeletedIsRefusedAndTheOthersAreNot() {
+  void aMemberThatWasDeletedIsLostAndTheOthersAreNot() {
     register(2);
     node.decide(new Delete(KeyRange.single(Members.key("0")), OptionalLong.empty(), List.of()));
     List<ReportOutcome> outcomes =
         send(reports(health(0, Member.Health.DEGRADED), health(1, Member.Health.DEGRADED)));
-    assertThat(outcomes.get(0).getRefused()).contains("member/0");
+    assertThat(outcomes.get(0).getLost()).contains("member/0");
     assertThat(outcomes.get(1).getOutcomeCase()).isEqualTo(OutcomeCase.WRITTEN);
   }
 

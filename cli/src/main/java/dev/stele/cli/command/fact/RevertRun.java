@@ -9,6 +9,7 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
+import dev.stele.client.error.ErrorCause;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.RefusedException;
@@ -166,7 +167,8 @@ final class RevertRun implements WriteBatches.Listener {
   /** Whether deletes can help. They free no space on a low disk. */
   private static boolean isFull(RefusedException why) {
     return why.reason() == Reason.KIND_FULL
-        || (why.reason() == Reason.STORE_FULL && !Write.message(why).contains("DISK_LOW"))
+        || (why.reason() == Reason.STORE_FULL
+            && why.errorCause().orElse(null) != ErrorCause.DISK_LOW)
         || (why instanceof LimitExceededException limit && limit.tenant().isPresent());
   }
 

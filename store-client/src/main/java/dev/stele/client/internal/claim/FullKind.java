@@ -91,6 +91,7 @@ final class FullKind {
         full.getMessage() + REMEDY,
         full.field().orElse(null),
         full.retryAfter().orElse(null),
-        full.tenant().orElse(null));
+        full.tenant().orElse(null),
+        full.errorCause().orElse(null));
   }
 }

@@ -121,7 +121,7 @@ final class MemberTerm {
       time.schedule(ApplicationCode.nanos(deferred.after()), () -> accepted.complete(false));
     } else if (outcome instanceof ReportOutcome.Unknown unknown) {
       throw new OutcomeUnknownException(unknown.message(), null);
-    } else if (outcome instanceof ReportOutcome.Lost || isDeleted(outcome)) {
+    } else if (outcome instanceof ReportOutcome.Lost) {
       lease.stopRenewing();
       accepted.complete(false);
     } else if (outcome instanceof ReportOutcome.Refused refused) {
@@ -130,12 +130,6 @@ final class MemberTerm {
       accepted.complete(true);
     }
     return accepted;
-  }
-
-  /** Whether the lease has outlived the member's fact. The protocol has no code for that. */
-  private static boolean isDeleted(ReportOutcome outcome) {
-    return outcome instanceof ReportOutcome.Refused refused
-        && refused.message().contains("no member is bound to lease");
   }
 
   /** Reads first, because an earlier attempt may have succeeded, or a key may be another's. */

@@ -10,6 +10,7 @@ import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.CompactedException;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.CorruptException;
+import dev.stele.client.error.ErrorCause;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.InvalidRequestException;
@@ -33,6 +34,7 @@ import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
 import java.net.ConnectException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -54,9 +56,6 @@ public record CallFailure(
     String leaderEndpoint,
     long retryAfterNanos,
     long ticket) {
-  /** Every release ends a waiting call with this text when a retry takes its place. */
-  private static final String REPLACED =
-      "a retry with the same session and sequence number has replaced this call";
 
   public CallFailure(
       SteleException exception,
@@ -81,14 +80,12 @@ public record CallFailure(
 
   /** Whether the attempt had no effect, because another one took its place in a lease's queue. */
   public boolean isReplaced() {
-    return exception instanceof OutcomeUnknownException
-        && String.valueOf(exception.getMessage()).startsWith(REPLACED);
+    return exception.errorCause().equals(Optional.of(ErrorCause.CALL_REPLACED));
   }
 
   /** Whether the caller has too many connections to this node, which then executes nothing. */
   public boolean isConnectionLimit() {
-    return exception.reason() == Reason.LIMIT_REACHED
-        && String.valueOf(exception.getMessage()).contains(" connections");
+    return exception.errorCause().equals(Optional.of(ErrorCause.CONNECTION_LIMIT));
   }
 
   static CallFailure lastAndEndpointFailed(SteleException exception) {
@@ -193,7 +190,10 @@ public record CallFailure(
               ? Duration.ofMillis(problem.getRetryAfterMillis())
               : null;
       ErrorInfo info =
-          ErrorInfo.newBuilder().putMetadata("floor", Long.toString(problem.getFloor())).build();
+          ErrorInfo.newBuilder()
+              .putMetadata("floor", Long.toString(problem.getFloor()))
+              .putMetadata("cause", problem.getCause())
+              .build();
       ErrorDetails details = new ErrorDetails(info, problem.getField(), retryAfter);
       Reason reason = reason(problem.getReason());
       if (reason != null) {
@@ -228,7 +228,8 @@ public record CallFailure(
         case OVERLOADED -> overloaded(message, details);
         case OUTCOME_UNKNOWN ->
             write
-                ? CallFailure.last(new OutcomeUnknownException(at(message, endpoint), null))
+                ? CallFailure.last(
+                    new OutcomeUnknownException(at(message, endpoint), null, details.cause()))
                 : CallFailure.elsewhere(unavailable(Reason.NO_QUORUM, message, endpoint, null));
         case SESSION_EXPIRED, SEQUENCE_TOO_OLD ->
             CallFailure.last(new SessionExpiredException(reason, message, details.field(), null));
@@ -250,20 +251,25 @@ public record CallFailure(
         case FENCED -> new FencedException(message, field);
         case LEASE_HELD ->
             new LeaseHeldException(message, field, details.text("holder"), details.number("token"));
-        case COMPACTED -> new CompactedException(message, field, details.number("floor"));
+        case COMPACTED ->
+            new CompactedException(message, field, details.number("floor"), details.cause());
         case WRONG_EPOCH ->
             new WrongEpochException(
-                field.startsWith("header") ? message + WrongEndpoints.REMEDY : message, field);
+                field.startsWith("header") ? message + WrongEndpoints.REMEDY : message,
+                field,
+                details.text("clusterEpoch").isEmpty() ? null : details.number("clusterEpoch"));
         case KIND_FULL, STORE_FULL, OVER_BUDGET, WINDOW_FULL, LIMIT_REACHED ->
             new LimitExceededException(
                 reason,
                 message,
                 field,
                 details.retryAfter(),
-                details.text("tenant").isEmpty() ? null : details.text("tenant"));
+                details.text("tenant").isEmpty() ? null : details.text("tenant"),
+                details.cause());
         case POOL_EXHAUSTED -> new PoolExhaustedException(message, field, details.retryAfter());
         case UNSAFE_CHANGE -> new UnsafeChangeException(message, field);
-        case UNAUTHENTICATED, FORBIDDEN -> new ForbiddenException(reason, message, field, null);
+        case UNAUTHENTICATED, FORBIDDEN ->
+            new ForbiddenException(reason, message, field, null, details.cause());
         default -> new InvalidRequestException(reason, message, field, null);
       };
     }
@@ -406,7 +412,9 @@ public record CallFailure(
       for (Any detail : full.getDetailsList()) {
         if (detail.is(ErrorInfo.class)) {
           ErrorInfo candidate = detail.unpack(ErrorInfo.class);
-          info = candidate.getDomain().equals(DOMAIN) ? candidate : info;
+          if (candidate.getDomain().equals(DOMAIN)) {
+            info = PreviousReleaseErrors.complete(candidate, full.getMessage());
+          }
         } else if (detail.is(BadRequest.class)) {
           BadRequest bad = detail.unpack(BadRequest.class);
           field = bad.getFieldViolationsCount() == 0 ? "" : bad.getFieldViolations(0).getField();
@@ -419,6 +427,15 @@ public record CallFailure(
         field = info.getMetadataOrDefault("field", "");
       }
       return new ErrorDetails(info, field, retryAfter);
+    }
+
+    /** Null if the node names no cause, or a cause of a later release. */
+    @Nullable ErrorCause cause() {
+      String name = text("cause");
+      return Arrays.stream(ErrorCause.values())
+          .filter(cause -> cause.name().equals(name))
+          .findAny()
+          .orElse(null);
     }
 
     /** Returns the number with this key; 0 if there is none. */

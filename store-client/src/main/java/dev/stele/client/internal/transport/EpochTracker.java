@@ -9,8 +9,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +17,6 @@ import org.jspecify.annotations.Nullable;
  * store that was restored from a backup has another epoch. Thread-safe, without locks.
  */
 public final class EpochTracker {
-  /** Every release words its refusal like this, and has no field for the epoch. */
-  private static final Pattern REFUSING_EPOCH = Pattern.compile("this is epoch (\\d{1,18}),");
 
   private final AtomicReference<Known> known = new AtomicReference<>(Known.nothing(null));
 
@@ -61,9 +57,9 @@ public final class EpochTracker {
         || !history.clusterId().equals(sentUnder.header.getClusterId())) {
       return false;
     }
-    Matcher epoch = REFUSING_EPOCH.matcher(String.valueOf(refusal.getMessage()));
+
     return refusal.field().equals(Optional.of("header.cluster_id"))
-        || (epoch.lookingAt() && Long.parseLong(epoch.group(1)) < history.epoch());
+        || refusal.clusterEpoch().orElse(Long.MAX_VALUE) < history.epoch();
   }
 
   private ClusterPin.State history() {

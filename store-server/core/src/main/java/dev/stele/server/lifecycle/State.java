@@ -37,6 +37,11 @@ public sealed interface State {
     return false;
   }
 
+  /** Whether the node has no data, and the leader has confirmed that the node is not a member. */
+  default boolean isNonMember() {
+    return false;
+  }
+
   default Optional<Damage> damage() {
     return Optional.empty();
   }
@@ -192,8 +197,13 @@ public sealed interface State {
       long callAgeMillis)
       implements State {
     @Override
+    public boolean isNonMember() {
+      return !added && !follows && NonMember.OBSTACLE.equals(repairObstacle);
+    }
+
+    @Override
     public Optional<String> obstacle() {
-      if (!added && !follows && NonMember.OBSTACLE.equals(repairObstacle)) {
+      if (isNonMember()) {
         return Optional.of(NonMember.OBSTACLE);
       }
       // A leader calls every silent member, so a node that gets no call may never have been one.

@@ -103,14 +103,16 @@ public final class ResponseHeaders implements Headers {
     }
     boolean namesCluster = !header.getClusterId().isEmpty() || header.getEpoch() != 0;
     if (namesCluster && header.getEpoch() != own.epoch()) {
-      throw new RefusedException(
-          Reason.WRONG_EPOCH,
-          "header.epoch",
+      // A 1.2.0 client reads the epoch from the message.
+      String message =
           String.format(
               Locale.ROOT,
               "this is epoch %d, the request is for %s",
               own.epoch(),
-              Long.toUnsignedString(header.getEpoch())));
+              Long.toUnsignedString(header.getEpoch()));
+      throw new RefusedException(
+          Failure.of(Reason.WRONG_EPOCH, "header.epoch", message)
+              .with(Failure.CLUSTER_EPOCH, Long.toString(own.epoch())));
     }
   }
 

@@ -4,6 +4,7 @@ package dev.stele.server.api.grpc;
 import dev.stele.proto.v1.RevisionRequest;
 import dev.stele.proto.v1.RevisionResponse;
 import dev.stele.server.api.grpc.parse.ReadParser;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
@@ -78,6 +79,8 @@ record RevisionQuery(ReadConsistency consistency, OptionalLong timeMillis) {
             + "; "
             + cause;
     return new RefusedException(
-        Failure.of(Reason.COMPACTED, "", message).with(Failure.FLOOR, Long.toString(meta.floor())));
+        Failure.of(Reason.COMPACTED, "", message)
+            .because(Cause.TIME_UNAVAILABLE)
+            .with(Failure.FLOOR, Long.toString(meta.floor())));
   }
 }

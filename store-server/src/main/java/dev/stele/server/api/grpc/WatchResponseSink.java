@@ -13,6 +13,7 @@ import dev.stele.proto.v1.WatchRefused;
 import dev.stele.proto.v1.WatchResponse;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Reservation;
 import dev.stele.server.transport.call.ErrorTable;
@@ -162,7 +163,9 @@ final class WatchResponseSink implements WatchSink {
   }
 
   private static WatchProblem problem(WatchError problem) {
+    Cause cause = problem.cause();
     return WatchProblem.newBuilder()
+        .setCause(cause == null ? "" : cause.name())
         .setReason(problem.reason().name())
         .setField(problem.field())
         .setMessage(problem.message())

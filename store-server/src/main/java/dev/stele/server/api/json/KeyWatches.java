@@ -6,6 +6,7 @@ import dev.stele.proto.v1.CreateWatch;
 import dev.stele.proto.v1.WatchProblem;
 import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatchResponse;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
@@ -51,6 +52,9 @@ final class KeyWatches {
             ? problem.getMessage().replace(own, "after + 1")
             : problem.getMessage().replace(own, field);
     Failure failure = Failure.of(Reason.valueOf(problem.getReason()), field, message);
+    if (!problem.getCause().isEmpty()) {
+      failure = failure.with(Cause.KEY, problem.getCause());
+    }
     return new RefusedException(
         problem.getFloor() == 0
             ? failure

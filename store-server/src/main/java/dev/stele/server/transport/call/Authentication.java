@@ -4,6 +4,7 @@ package dev.stele.server.transport.call;
 import static dev.stele.server.transport.call.CallCheck.PASSED;
 import static dev.stele.server.transport.call.CallCheck.refuse;
 
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
@@ -81,7 +82,8 @@ public final class Authentication {
       return refuse(tokens.inClear(connection.address()));
     }
     return connection.lacksTls() && !call.rpc().has(Trait.PLAINTEXT)
-        ? refuse(Reason.UNAUTHENTICATED, TlsAcceptor.ONLY_TLS)
+        ? refuse(
+            Failure.of(Reason.UNAUTHENTICATED, TlsAcceptor.ONLY_TLS).because(Cause.TLS_REQUIRED))
         : PASSED;
   }
 

@@ -10,6 +10,7 @@ import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Share;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.view.Need;
 import dev.stele.server.port.Caller;
@@ -105,14 +106,18 @@ public final class Authorization {
   }
 
   private CompletableFuture<Optional<Failure>> forbid(InboundCall call, String why) {
+    Caller caller = call.source().caller();
+    boolean isDenied = revocations.denial(call.connection(), caller).isPresent();
     revocations.closeIfDenied(call.connection());
-    return refuse(Reason.FORBIDDEN, why);
+    Cause cause = isDenied ? Cause.CALLER_DENIED : caller.principal().permissionCause();
+    return refuse(Failure.of(Reason.FORBIDDEN, why).because(cause));
   }
 
   private CompletableFuture<Optional<Failure>> admit(InboundCall call) {
     Optional<String> tooMany = tooManyConnections(call);
     if (tooMany.isPresent()) {
-      return refuse(Reason.LIMIT_REACHED, tooMany.get());
+      return refuse(
+          Failure.of(Reason.LIMIT_REACHED, tooMany.get()).because(Cause.CONNECTION_LIMIT));
     }
     Source source = call.source();
     Credential credential = revocations.credential(call.connection(), source.caller(), call.token);

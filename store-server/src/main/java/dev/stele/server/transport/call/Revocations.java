@@ -3,6 +3,7 @@ package dev.stele.server.transport.call;
 
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore;
@@ -169,7 +170,8 @@ public final class Revocations {
       long revision = now.authRevision();
       Optional<String> denial = denial(connection, caller);
       if (denial.isPresent()) {
-        return new Checked(revision, Optional.of(Failure.of(Reason.FORBIDDEN, denial.get())), 0);
+        Failure denied = Failure.of(Reason.FORBIDDEN, denial.get()).because(Cause.CALLER_DENIED);
+        return new Checked(revision, Optional.of(denied), 0);
       }
       if (token instanceof Known known) {
         Check again = tokens.again(known, now.permissions(), connection.address());

@@ -24,6 +24,7 @@ import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Next;
+import dev.stele.client.error.ErrorCause;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.kind.DesiredState;
@@ -659,7 +660,8 @@ final class RevertTest {
             "disk/in/old/0",
             "old",
             () -> {
-              throw new LimitExceededException(Reason.STORE_FULL, "DISK_LOW: node n0", null, null);
+              throw new LimitExceededException(
+                  Reason.STORE_FULL, "DISK_LOW: node n0", null, null, null, ErrorCause.DISK_LOW);
             });
     assertThat(ok("export disk/in/new/").lines().count()).isEqualTo(200);
     assertThat(result.code()).isEqualTo(4);

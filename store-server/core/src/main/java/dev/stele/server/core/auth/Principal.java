@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.auth;
 
+import dev.stele.server.core.model.Cause;
 import java.util.List;
 
 /**
@@ -54,6 +55,11 @@ public record Principal(
   /** The name that the store records with the caller's changes. Empty for {@link #ANONYMOUS}. */
   public String keptName() {
     return kind == Kind.ANONYMOUS ? "" : name;
+  }
+
+  /** The cause of a refusal because no role of this caller allows the call. */
+  public Cause permissionCause() {
+    return kind == Kind.ANONYMOUS ? Cause.ANONYMOUS_CALLER : Cause.MISSING_PERMISSION;
   }
 
   /** The approximate heap that the principal takes. Nothing replicated may depend on it. */

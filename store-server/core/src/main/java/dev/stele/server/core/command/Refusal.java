@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.RefusalWording;
 import dev.stele.server.core.view.TenantAccounts;
@@ -45,6 +46,13 @@ public record Refusal(
 
   public static Refusal of(Reason reason, String field, String message) {
     return new Refusal(reason, field, message, Collections.emptySortedMap());
+  }
+
+  /** A copy with a cause. Not for a released rule, whose details are replicated state. */
+  public Refusal because(Cause cause) {
+    SortedMap<String, String> more = new TreeMap<>(details);
+    more.put(Cause.KEY, cause.name());
+    return new Refusal(reason, field, message, more);
   }
 
   /** The text for a response. {@link #message} is replicated state, and cannot be reworded. */
