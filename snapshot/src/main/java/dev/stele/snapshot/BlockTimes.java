@@ -2,13 +2,15 @@
 package dev.stele.snapshot;
 
 import com.github.luben.zstd.Zstd;
-import com.github.luben.zstd.ZstdCompressCtx;
 import com.github.luben.zstd.ZstdException;
 import dev.stele.snapshot.SnapshotException.Problem;
+import dev.stele.snapshot.internal.NativeLoader;
+import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.function.UnaryOperator;
 
 /**
  * The times of a block's facts. They follow the facts in a skippable Zstandard frame, which every
@@ -31,8 +33,8 @@ final class BlockTimes {
   }
 
   /** Returns the frame for the added times, or no bytes if none is known, and starts over. */
-  byte[] finish(ZstdCompressCtx zstd) {
-    byte[] frame = isAnyKnown ? skippable(zstd.compress(planes())) : new byte[0];
+  byte[] finish(UnaryOperator<byte[]> toFrame) {
+    byte[] frame = isAnyKnown ? skippable(toFrame.apply(planes())) : new byte[0];
     count = 0;
     isAnyKnown = false;
     return frame;
@@ -61,22 +63,28 @@ final class BlockTimes {
   }
 
   /** The time of each fact in {@code block}, which has been decompressed; empty if it has none. */
-  static long[] read(Frame block) throws SnapshotException {
+  static long[] read(Frame block) throws IOException {
     byte[] payload = block.payload();
     try {
       ByteBuffer rest = ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN);
-      rest.position((int) Zstd.findFrameCompressedSize(payload));
+      if (RawFrames.read(rest) == null) {
+        rest.position((int) Zstd.findFrameCompressedSize(payload));
+      }
       if (!rest.hasRemaining() || rest.getInt() != SKIPPABLE) {
         return new long[0];
       }
       int length = rest.getInt();
       byte[] content = Arrays.copyOfRange(payload, rest.position(), rest.position() + length);
-      long size = Zstd.getFrameContentSize(content);
+      byte[] raw = RawFrames.read(ByteBuffer.wrap(content));
+      if (raw == null) {
+        NativeLoader.zstd();
+      }
+      long size = raw == null ? Zstd.getFrameContentSize(content) : raw.length;
       // A fact takes at least eight bytes itself.
       if (size <= 0 || size > block.plainLength() || size % Long.BYTES != 0) {
         throw broken(block.offset());
       }
-      return times(Zstd.decompress(content, (int) size));
+      return times(raw == null ? Zstd.decompress(content, (int) size) : raw);
     } catch (ZstdException | BufferUnderflowException | IllegalArgumentException e) {
       SnapshotException broken = broken(block.offset());
       broken.initCause(e);

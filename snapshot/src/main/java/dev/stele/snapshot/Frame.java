@@ -219,6 +219,10 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
       if (frame.type() != Frame.Type.FACTS) {
         return frame.payload();
       }
+      byte[] raw = RawFrames.read(ByteBuffer.wrap(frame.payload()));
+      if (raw != null && raw.length == frame.plainLength()) {
+        return raw;
+      }
       NativeLoader.zstd();
       byte[] plain = new byte[frame.plainLength()];
       try {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
-import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdCompressCtx;
 import dev.stele.snapshot.KeyValueText.Digests;
 import dev.stele.snapshot.internal.NativeLoader;
@@ -11,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a snapshot to a stream, in one pass, holding one block in memory. Before {@link #finish}
@@ -52,19 +52,35 @@ public final class SnapshotWriter implements AutoCloseable {
 
   private final OutputStream out;
   private final MessageDigest sha256 = Digests.sha256();
-  private final ZstdCompressCtx zstd;
+
+  /** Null if the blocks are not compressed. */
+  private final @Nullable ZstdCompressCtx zstd;
+
   private final FactBlock block;
   private final BlockTimes times = new BlockTimes();
   private final long snapshot;
-  private byte[] packed = new byte[0];
+
   private int number;
   private long facts;
   private long bytes;
 
   /** Writes the header, which determines the file's format. */
   public SnapshotWriter(OutputStream out, SnapshotHeader header) throws IOException {
-    NativeLoader.zstd();
-    zstd = new ZstdCompressCtx().setLevel(COMPRESSION_LEVEL);
+    this(out, header, true);
+  }
+
+  /** A writer of larger files, for whose writing and reading no native library is loaded. */
+  public static SnapshotWriter uncompressed(OutputStream out, SnapshotHeader header)
+      throws IOException {
+    return new SnapshotWriter(out, header, false);
+  }
+
+  private SnapshotWriter(OutputStream out, SnapshotHeader header, boolean compresses)
+      throws IOException {
+    if (compresses) {
+      NativeLoader.zstd();
+    }
+    zstd = compresses ? new ZstdCompressCtx().setLevel(COMPRESSION_LEVEL) : null;
     this.out = out;
     block = new FactBlock(header.isNamed());
     byte[] text = KeyValueText.of(header);
@@ -108,20 +124,22 @@ public final class SnapshotWriter implements AutoCloseable {
   /** Frees memory. Does not close the stream. */
   @Override
   public void close() {
-    zstd.close();
+    if (zstd != null) {
+      zstd.close();
+    }
   }
 
   private void writeBlock() throws IOException {
-    int bound = (int) Zstd.compressBound(block.length());
-    if (packed.length < bound) {
-      packed = new byte[bound];
-    }
-    int length = zstd.compressByteArray(packed, 0, packed.length, block.bytes(), 0, block.length());
-    byte[] after = times.finish(zstd);
-    byte[] payload = Arrays.copyOf(packed, length + after.length);
-    System.arraycopy(after, 0, payload, length, after.length);
+    byte[] first = frame(Arrays.copyOf(block.bytes(), block.length()));
+    byte[] after = times.finish(this::frame);
+    byte[] payload = Arrays.copyOf(first, first.length + after.length);
+    System.arraycopy(after, 0, payload, first.length, after.length);
     write(Frame.Type.FACTS, block.length(), payload);
     block.clear();
+  }
+
+  private byte[] frame(byte[] content) {
+    return zstd == null ? RawFrames.write(content) : zstd.compress(content);
   }
 
   private void write(Frame.Type type, int plainLength, byte[] payload) throws IOException {

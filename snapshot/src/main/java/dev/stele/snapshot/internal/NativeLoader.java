@@ -8,6 +8,7 @@ import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -57,7 +58,7 @@ public final class NativeLoader {
       try {
         // An installed library needs no directory.
         Native.load();
-      } catch (LinkageError notInstalled) {
+      } catch (LinkageError | IllegalCallerException notInstalled) {
         throw noDirectory;
       }
     }
@@ -97,6 +98,10 @@ public final class NativeLoader {
           NativeDirectories.delete(directory);
         }
       } catch (IOException | RuntimeException | LinkageError e) {
+        Optional<String> denial = JvmRestrictions.explain(e);
+        if (denial.isPresent()) {
+          throw new IOException("cannot load " + name + ": " + denial.get());
+        }
         failures.add(parent + " (" + e.toString().lines().findFirst().orElse("") + ")");
         if (unnamed == null && e instanceof UnsatisfiedLinkError && !isEncodable(parent)) {
           unnamed = parent;

@@ -21,6 +21,7 @@ import dev.stele.server.port.Network;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
+import dev.stele.snapshot.internal.JvmRestrictions;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.opentelemetry.api.OpenTelemetry;
 import java.time.Duration;
@@ -213,6 +214,11 @@ public final class StoreServer implements AutoCloseable {
     } catch (RuntimeException | Error e) {
       threads.stopReporting();
       threads.awaitEnd(false);
+      Optional<String> denial = JvmRestrictions.explain(e);
+      if (denial.isPresent()) {
+        String message = "node " + config.node().id() + " cannot start: " + denial.get();
+        throw new StartException(message, e, StartException.INPUT);
+      }
       throw e;
     }
   }

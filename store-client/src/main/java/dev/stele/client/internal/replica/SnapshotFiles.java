@@ -112,7 +112,7 @@ final class SnapshotFiles {
             wallClock().minus(view.age()),
             selection.kinds(),
             PRODUCER);
-    try (SnapshotWriter writer = new SnapshotWriter(out, header)) {
+    try (SnapshotWriter writer = SnapshotWriter.uncompressed(out, header)) {
       for (Fact<byte[]> fact : view.facts()) {
         writer.write(
             new SnapshotFact(

@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.jar.JarEntry;
 import java.util.zip.CRC32;
 import java.util.zip.CheckedInputStream;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.RocksDB;
 import org.rocksdb.util.Environment;
@@ -37,6 +38,9 @@ public final class NativeLibrary {
 
   /** The version that Stele is built and tested with. */
   static final String VERSION = "11.14.0";
+
+  /** After a denial, RocksDB would wait for the first attempt to end. */
+  private static @Nullable IllegalCallerException denial;
 
   private NativeLibrary() {}
 
@@ -71,7 +75,7 @@ public final class NativeLibrary {
     try {
       // Windows cannot delete a loaded library, so a test could not delete its data directory.
       if (!PlatformFiles.isWindows(directory) && unpack(directory)) {
-        RocksDB.loadLibrary(List.of(directory.toAbsolutePath().toString()));
+        loadFrom(directory.toAbsolutePath());
         return;
       }
     } catch (IOException | UnsatisfiedLinkError e) {
@@ -100,7 +104,7 @@ public final class NativeLibrary {
           System.getenv("ROCKSDB_SHAREDLIB_DIR"),
           directory -> {
             if (unpack(directory)) {
-              RocksDB.loadLibrary(List.of(directory.toString()));
+              loadFrom(directory);
             } else {
               loadWithRocksDb(directory);
             }
@@ -108,6 +112,18 @@ public final class NativeLibrary {
     } catch (IOException e) {
       // Without the cause, or it would be reported as a failure of the data directory's disk.
       throw new IllegalStateException(e.getMessage());
+    }
+  }
+
+  private static void loadFrom(Path directory) {
+    if (denial != null) {
+      throw denial;
+    }
+    try {
+      RocksDB.loadLibrary(List.of(directory.toString()));
+    } catch (IllegalCallerException e) {
+      denial = e;
+      throw e;
     }
   }
 
