@@ -370,12 +370,10 @@ final class ArchitectureTest {
   }
 
   @ArchTest
-  static final ArchRule onlyTwoClassesUsePrivateMembers =
+  static final ArchRule onlyOneClassUsesPrivateMembers =
       noClasses()
           .that()
           .doNotBelongToAnyOf(RatisInternals.class)
-          .and()
-          .doNotHaveSimpleName("HalfClosedEpoll")
           .should()
           .accessTargetWhere(
               describe(
@@ -385,11 +383,15 @@ final class ArchitectureTest {
                           && access
                               .getName()
                               .matches("getDeclared.*|(set|trySet)Accessible|privateLookupIn")))
-          .because("these two verify every such member at startup");
+          .because("that class verifies every such member at startup");
 
   @ArchTest
   static final ArchRule grpcOnlyAtTheEdges =
       onlyIn("io.grpc..", NET, TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
+
+  @ArchTest
+  static final ArchRule nettyOnlyAtTheEdges =
+      onlyIn("io.netty..", NET, TRANSPORT, API, DIAGNOSTICS, CONSENSUS);
 
   @ArchTest
   static final ArchRule peerConnectionsComeFromOneFactory =

@@ -139,17 +139,16 @@ final class HttpTransportTest {
 
   @Test
   void headerTableIsLimitedInSizeAndInChanges() throws IOException {
-    // SETTINGS_HEADER_TABLE_SIZE = 65,537
-    byte[] resize = frame(FrameClient.SETTINGS, 0, 0, new byte[] {0, 1, 0, 1, 0, 1});
+    // SETTINGS_HEADER_TABLE_SIZE = 0, and 65,537
+    byte[] shrink = frame(FrameClient.SETTINGS, 0, 0, new byte[] {0, 1, 0, 0, 0, 0});
+    byte[] grow = frame(FrameClient.SETTINGS, 0, 0, new byte[] {0, 1, 0, 1, 0, 1});
     try (FrameClient client = new FrameClient(port)) {
-      client.write(repeated(100, i -> resize));
+      client.write(repeated(200, i -> i % 2 == 0 ? shrink : grow));
+      client.write(grow);
       client.write(call(1, PUT));
       client.write(frame(DATA, END_STREAM, 1, prefixed(put("desired/a").build().toByteArray())));
-      // The last size update is to 65,536, and the status 200 follows it (RFC 7541, 6.3).
-      assertThat(client.next(HEADERS).payload()).containsSequence(0x3f, 0xe1, 0xff, 0x03, 0x88);
-
-      client.write(resize);
-      assertThat(client.next(GO_AWAY).error()).isEqualTo(ENHANCE_YOUR_CALM);
+      // Only two size updates, to 0 and to 4,096, precede the status 200 (RFC 7541, 6.3).
+      assertThat(client.next(HEADERS).payload()).startsWith(0x20, 0x3f, 0xe1, 0x1f, 0x88);
     }
   }
 

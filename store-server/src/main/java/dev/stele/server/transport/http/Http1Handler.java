@@ -318,7 +318,6 @@ final class Http1Handler extends ChannelDuplexHandler {
           && current.quietTicks > HALF_CLOSE_WITHIN_TICKS) {
         Link.cut(link.channel);
       } else {
-        HalfClosedEpoll.keepRegistered(link.channel);
         inputEnded = true;
         advance();
       }

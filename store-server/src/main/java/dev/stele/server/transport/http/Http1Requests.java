@@ -63,9 +63,6 @@ final class Http1Requests {
     if (!isHttp11(request)) {
       return refuse(400, "HTTP/1.0 has no Transfer-Encoding: send Content-Length");
     }
-    if (codings.isEmpty() || codings.indexOf("chunked") != codings.size() - 1) {
-      return refuse(400, "Transfer-Encoding must end with chunked, or the body has no length");
-    }
     return codings.size() > 1
         ? refuse(501, "the only supported Transfer-Encoding is chunked")
         : Optional.empty();

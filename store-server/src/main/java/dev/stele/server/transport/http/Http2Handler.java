@@ -57,11 +57,6 @@ final class Http2Handler extends Http2ConnectionHandler {
 
   private static final long CLOSING_PING_MILLIS = 1_000;
 
-  /** The HPACK table of response headers. Browsers ask for this much. */
-  private static final int TABLE_MAX_BYTES = 64 << 10;
-
-  private static final int TABLE_RESIZES_MAX = 100;
-
   /** Nearly every response has these, and Netty encodes them faster in this form. */
   private static final Http2Headers GRPC_HEAD = constant(AsciiString.of("200"), GrpcFormat.HEADERS);
 
@@ -83,7 +78,6 @@ final class Http2Handler extends Http2ConnectionHandler {
   private long grantedToAll;
 
   private long lastSentMarker;
-  private int tableResizes;
   private int resets;
   private long resetsSinceNanos;
 
@@ -326,20 +320,6 @@ final class Http2Handler extends Http2ConnectionHandler {
         exchange, String.valueOf(headers.method()), String.valueOf(headers.path()), headers);
   }
 
-  /** RFC 9113, 8.2.1. Netty checks only the names. */
-  private static void checkValues(int streamId, Http2Headers headers) throws Http2Exception {
-    for (Map.Entry<CharSequence, CharSequence> header : headers) {
-      CharSequence value = header.getValue();
-      for (int i = 0; i < value.length(); i++) {
-        char next = value.charAt(i);
-        if (next == '\0' || next == '\r' || next == '\n') {
-          throw Http2Exception.streamError(
-              streamId, Http2Error.PROTOCOL_ERROR, "a header has NUL, CR or LF in its value");
-        }
-      }
-    }
-  }
-
   private @Nullable StreamExchange exchange(int streamId) {
     Http2Stream stream = connection().stream(streamId);
     return stream == null ? null : stream.getProperty(exchangeKey);
@@ -360,11 +340,9 @@ final class Http2Handler extends Http2ConnectionHandler {
         short weight,
         boolean exclusive,
         int padding,
-        boolean last)
-        throws Http2Exception {
+        boolean last) {
       heard();
       if (exchange(streamId) == null) {
-        checkValues(streamId, headers);
         begin(context, connection().stream(streamId), headers);
       }
       StreamExchange exchange = exchange(streamId);
@@ -408,21 +386,6 @@ final class Http2Handler extends Http2ConnectionHandler {
         // gRPC clients know this text, and ping less often after it.
         throw Http2Exception.connectionError(Http2Error.ENHANCE_YOUR_CALM, "too_many_pings");
       }
-    }
-
-    /** Netty lets a client choose any size, and buffers each change until the next response. */
-    @Override
-    public void onSettingsRead(ChannelHandlerContext context, Http2Settings settings)
-        throws Http2Exception {
-      Long tableBytes = settings.headerTableSize();
-      if (tableBytes == null) {
-        return;
-      }
-      if (++tableResizes > TABLE_RESIZES_MAX) {
-        throw Http2Exception.connectionError(
-            Http2Error.ENHANCE_YOUR_CALM, "too many changes of the header table's size");
-      }
-      headersEncoder.configuration().maxHeaderTableSize(Math.min(tableBytes, TABLE_MAX_BYTES));
     }
 
     /**

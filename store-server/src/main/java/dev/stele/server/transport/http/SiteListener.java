@@ -69,7 +69,6 @@ public final class SiteListener {
                   }
                 });
     if (Epoll.isAvailable()) {
-      HalfClosedEpoll.verify();
       bootstrap
           .childOption(EpollChannelOption.TCP_KEEPIDLE, (int) TransportLimits.KEEPALIVE.toSeconds())
           .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_PROBE_SECONDS)
