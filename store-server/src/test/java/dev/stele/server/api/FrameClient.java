@@ -23,7 +23,7 @@ final class FrameClient implements AutoCloseable {
   static final int PING = 6;
   static final int GO_AWAY = 7;
   static final int END_STREAM = 1;
-  private static final int END_HEADERS = 4;
+  static final int END_HEADERS = 4;
 
   private final Socket socket;
   private final DataInputStream in;
