@@ -10,23 +10,30 @@ import static org.awaitility.Awaitility.await;
 import com.google.protobuf.ByteString;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.PutRequest;
+import dev.stele.proto.v1.PutResponse;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StoreFault;
 import io.grpc.CallOptions;
+import io.grpc.Compressor;
+import io.grpc.CompressorRegistry;
+import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
+import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.reflection.v1alpha.ServerReflectionGrpc;
 import io.grpc.reflection.v1alpha.ServerReflectionRequest;
 import io.grpc.reflection.v1alpha.ServerReflectionResponse;
 import io.grpc.reflection.v1alpha.ServiceResponse;
 import io.grpc.stub.ClientCalls;
 import io.micrometer.core.instrument.Timer;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -80,6 +87,58 @@ final class CallsTest {
     Refused refused = Refused.by(() -> node.facts().withCompression("gzip").put(request(64 << 20)));
     assertThat(refused.reason()).isEqualTo(Reason.BODY_TOO_LARGE);
     assertThat(refused.field()).isEqualTo("request");
+  }
+
+  /** The JDK's decoder recurses for each empty member, so many of them overflowed the stack. */
+  @Test
+  void emptyGzipMembersAreLimited() throws IOException {
+    assertThat(putCompressedAs(afterEmptyGzipMembers(100)).getRevision()).isEqualTo(1);
+    for (int members : List.of(150_000, 101)) {
+      byte[] request = afterEmptyGzipMembers(members);
+      Refused refused = Refused.by(() -> putCompressedAs(request));
+      assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
+      assertThat(refused.field()).isEqualTo("request");
+    }
+  }
+
+  private static byte[] afterEmptyGzipMembers(int members) throws IOException {
+    byte[] empty = FuzzInputs.gzip(new byte[0]);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    for (int i = 0; i < members; i++) {
+      out.writeBytes(empty);
+    }
+    out.writeBytes(FuzzInputs.gzip(put("desired/a").build().toByteArray()));
+    return out.toByteArray();
+  }
+
+  /** Sends {@code gzip} in place of the compressed request. */
+  private PutResponse putCompressedAs(byte[] gzip) {
+    CompressorRegistry compressors = CompressorRegistry.newEmptyInstance();
+    compressors.register(
+        new Compressor() {
+          @Override
+          public String getMessageEncoding() {
+            return "gzip";
+          }
+
+          @Override
+          public OutputStream compress(OutputStream out) throws IOException {
+            out.write(gzip);
+            return OutputStream.nullOutputStream();
+          }
+        });
+    ManagedChannel channel =
+        NettyChannelBuilder.forTarget(node.channel().authority())
+            .usePlaintext()
+            .compressorRegistry(compressors)
+            .build();
+    try {
+      return FactsGrpc.newBlockingStub(channel)
+          .withCompression("gzip")
+          .put(put("desired/a").build());
+    } finally {
+      channel.shutdownNow();
+    }
   }
 
   @Test

@@ -27,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipException;
 
 /** gRPC over HTTP/2. Requests may be compressed with gzip; responses never are. */
 final class GrpcFormat implements CallFormat {
@@ -105,7 +106,7 @@ final class GrpcFormat implements CallFormat {
   }
 
   private static byte[] inflate(byte[] compressed) {
-    try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(compressed))) {
+    try (InputStream in = new BoundedGzip(compressed)) {
       byte[] bytes = in.readNBytes(ApiSettings.REQUEST_MAX_BYTES + 1);
       if (bytes.length > ApiSettings.REQUEST_MAX_BYTES) {
         throw new RefusedException(RequestBytes.tooLarge(ApiSettings.REQUEST_MAX_BYTES));
@@ -114,6 +115,31 @@ final class GrpcFormat implements CallFormat {
     } catch (IOException e) {
       throw new RefusedException(
           Reason.INVALID_FIELD, "request", "is not valid gzip: " + e.getMessage());
+    }
+  }
+
+  /** The JDK's decoder calls itself after each member, until one of them has data. */
+  private static final class BoundedGzip extends GZIPInputStream {
+    private static final int EMPTY_MEMBERS_MAX = 100;
+
+    private int depth;
+
+    BoundedGzip(byte[] compressed) throws IOException {
+      super(new ByteArrayInputStream(compressed));
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+      if (depth > EMPTY_MEMBERS_MAX) {
+        throw new ZipException(
+            "more than " + EMPTY_MEMBERS_MAX + " members in a row are empty: send one member");
+      }
+      depth++;
+      try {
+        return super.read(bytes, offset, length);
+      } finally {
+        depth--;
+      }
     }
   }
 
