@@ -48,5 +48,9 @@ final class SnapshotArchitectureTest {
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage(
-              "org.apache.ratis..", "org.rocksdb..", "io.grpc..", "com.google.protobuf..");
+              "org.apache.ratis..",
+              "org.rocksdb..",
+              "io.grpc..",
+              "io.netty..",
+              "com.google.protobuf..");
 }

@@ -42,9 +42,8 @@ final class LinuxLibrariesTest {
         }
       }
     }
-    // gRPC and Ratis each have a copy of Netty.
-    assertThat(kept)
-        .containsExactlyInAnyOrder("rocksdb", "zstd", "epoll", "epoll", "tcnative", "tcnative");
+    // The second epoll, and tcnative, belong to the copy of Netty inside Ratis.
+    assertThat(kept).containsExactlyInAnyOrder("rocksdb", "zstd", "epoll", "epoll", "tcnative");
   }
 
   @ParameterizedTest

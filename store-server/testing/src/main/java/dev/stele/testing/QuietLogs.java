@@ -16,7 +16,12 @@ import org.slf4j.LoggerFactory;
  */
 public final class QuietLogs implements LauncherSessionListener {
   private static final List<String> NODES =
-      List.of("dev.stele.server", "org.apache.ratis", "io.grpc", "dev.stele.embedded.inside");
+      List.of(
+          "dev.stele.server",
+          "org.apache.ratis",
+          "io.grpc",
+          "io.netty",
+          "dev.stele.embedded.inside");
 
   /** Held, because the log manager forgets a logger that nobody holds, and its level with it. */
   private final List<Logger> loggers = NODES.stream().map(Logger::getLogger).toList();
