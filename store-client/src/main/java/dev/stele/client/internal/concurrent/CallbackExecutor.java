@@ -19,7 +19,7 @@ public final class CallbackExecutor implements Executor {
   private static final ThreadLocal<Boolean> BYPASSING = ThreadLocal.withInitial(() -> false);
 
   /** Set in the callbacks of {@link #direct}. */
-  private static final ThreadLocal<Boolean> DIRECT = ThreadLocal.withInitial(() -> false);
+  private static final ScopedValue<Boolean> DIRECT = ScopedValue.newInstance();
 
   private final Executor executor;
   private final @Nullable Executor application;
@@ -53,21 +53,17 @@ public final class CallbackExecutor implements Executor {
 
   /** Wraps an executor that {@link #isDirect}, for {@link #isInDirectCallback}. */
   public static Executor direct(Executor application) {
-    return callback -> application.execute(() -> runWith(DIRECT, callback));
+    return callback -> application.execute(() -> ScopedValue.where(DIRECT, true).run(callback));
   }
 
   /** Whether this thread runs a callback that must not block, because requests need the thread. */
   public static boolean isInDirectCallback() {
-    return DIRECT.get();
+    return DIRECT.isBound();
   }
 
-  private static void runWith(ThreadLocal<Boolean> flag, Runnable task) {
-    boolean before = flag.get();
-    flag.set(true);
-    try {
+  private static void runBypassing(Runnable task) {
+    try (Bypass _ = new Bypass()) {
       task.run();
-    } finally {
-      flag.set(before);
     }
   }
 
@@ -95,7 +91,7 @@ public final class CallbackExecutor implements Executor {
     if (application == null || !BYPASSING.get()) {
       return this;
     }
-    return callback -> executeOrRun(executor, () -> runWith(BYPASSING, callback));
+    return callback -> executeOrRun(executor, () -> runBypassing(callback));
   }
 
   /** Whether {@code executor} is one like {@code Runnable::run}, which has no threads. */

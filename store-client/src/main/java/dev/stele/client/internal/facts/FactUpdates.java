@@ -57,7 +57,7 @@ public final class FactUpdates implements AutoCloseable {
   private static final int MAX_EARLY_READS = 3;
 
   /** Set while an update function runs. An update that it starts must not wait for it. */
-  private static final ThreadLocal<Boolean> IN_FUNCTION = new ThreadLocal<>();
+  private static final ScopedValue<Boolean> IN_FUNCTION = ScopedValue.newInstance();
 
   private final Scheduler time;
   private final long timeoutNanos;
@@ -106,7 +106,7 @@ public final class FactUpdates implements AutoCloseable {
                 Reason.WINDOW_FULL, MAX_PENDING + " updates are already pending", null, null));
       }
       pending.add(update);
-      if (!closed && IN_FUNCTION.get() == null) {
+      if (!closed && !IN_FUNCTION.isBound()) {
         queued = !update.enqueue();
         update.readsBefore = update.turns.reads;
       }
@@ -266,15 +266,10 @@ public final class FactUpdates implements AutoCloseable {
       time.schedule(
           timeoutNanos / TURNS_IN_TIMEOUT,
           () -> Optional.ofNullable(running.get()).ifPresent(Update::passTurn));
-      boolean outermost = IN_FUNCTION.get() == null;
-      IN_FUNCTION.set(true);
       try {
-        return change.apply(old);
+        return ScopedValue.where(IN_FUNCTION, true).call(() -> change.apply(old));
       } finally {
         running.set(null);
-        if (outermost) {
-          IN_FUNCTION.remove();
-        }
       }
     }
 

@@ -11,7 +11,7 @@ import java.util.function.Supplier;
  */
 public abstract class WriteObserver {
   private static final WriteObserver NONE = new WriteObserver() {};
-  private static final ThreadLocal<WriteObserver> CURRENT = new ThreadLocal<>();
+  private static final ScopedValue<WriteObserver> CURRENT = ScopedValue.newInstance();
 
   /** A put is about to be sent. Do not change the body. */
   protected void putting(String key, byte[] body) {}
@@ -34,17 +34,10 @@ public abstract class WriteObserver {
 
   /** Runs {@code code}, and observes the writes that it starts on this thread. */
   public final <T> T observe(Supplier<T> code) {
-    WriteObserver outer = CURRENT.get();
-    CURRENT.set(this);
-    try {
-      return code.get();
-    } finally {
-      CURRENT.set(outer);
-    }
+    return ScopedValue.where(CURRENT, this).call(code::get);
   }
 
   static WriteObserver current() {
-    WriteObserver observer = CURRENT.get();
-    return observer == null ? NONE : observer;
+    return CURRENT.orElse(NONE);
   }
 }
