@@ -16,8 +16,8 @@ if "%~1"=="jepsen" goto needs_linux
 set "_stele_java=java"
 if defined JAVA_HOME set "_stele_java=%JAVA_HOME:"=%\bin\java.exe"
 if defined STELE_JAVA set "_stele_java=%STELE_JAVA:"=%"
-rem Java 16 and older reject this option.
-"%_stele_java%" --enable-native-access=ALL-UNNAMED -version <nul >nul 2>&1
+rem Java 24 and older reject this option.
+"%_stele_java%" -XX:+UseCompactObjectHeaders -version <nul >nul 2>&1
 if not "%errorlevel%"=="0" goto no_java
 
 set "_stele_lib=%_stele_home%..\lib"
@@ -42,7 +42,7 @@ popd
 if not defined _stele_jar goto not_built
 set "_stele_heap=256m"
 if defined STELE_SERVER_HEAP set "_stele_heap=%STELE_SERVER_HEAP%"
-set "_stele_flags=--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Dfile.encoding=UTF-8"
+set "_stele_flags=--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Dfile.encoding=UTF-8"
 if "%~1"=="server" set "_stele_flags=%_stele_flags% -Xmx%_stele_heap% -XX:+ExitOnOutOfMemoryError"
 "%_stele_java%" %_stele_flags% %STELE_JAVA_OPTS% -cp "%_stele_lib%\%_stele_jar%" dev.stele.cli.Main %*
 exit /b %errorlevel%
@@ -51,7 +51,9 @@ exit /b %errorlevel%
 echo stele: 'stele %~1' needs Linux 1>&2
 exit /b 2
 :no_java
-echo stele: "%_stele_java%" is not Java 17 or newer. Install a JDK, and set JAVA_HOME to it. 1>&2
+echo stele: "%_stele_java%" is not Java 25 or newer. Install JDK 25 from https://adoptium.net. 1>&2
+if defined STELE_JAVA echo Then set STELE_JAVA to its bin\java.exe. 1>&2
+if not defined STELE_JAVA echo Then set JAVA_HOME to its directory. 1>&2
 exit /b 2
 :build_failed
 echo stele: the build failed. It needs JDK 25 or newer, and Maven 3.10 or newer on the PATH. 1>&2

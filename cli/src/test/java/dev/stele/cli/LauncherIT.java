@@ -55,7 +55,7 @@ final class LauncherIT {
         "$@"
         """);
     script("jdk/bin/javac", "exit 0");
-    write("jdk/release", "JAVA_VERSION=\"17.0.1\"\n");
+    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
     script(
         "mvn",
         """
@@ -101,18 +101,18 @@ final class LauncherIT {
       Files.deleteIfExists(folder.resolve("builds.archives"));
       for (int start = 0; start < 2; start++) {
         assertThat(run(home + "/bin/stele", "C.UTF-8", "get"))
-            .containsPattern("-XX:SharedArchiveFile=.*/cds-17.0.1.jsa");
+            .containsPattern("-XX:SharedArchiveFile=.*/cds-25.0.1.jsa");
       }
-      assertThat(folder.resolve("builds.archives")).as(home).hasContent("archive\narchive");
+      assertThat(folder.resolve("builds.archives")).as(home).hasContent("archive");
     }
-    assertThat(folder.resolve("home/archives/server-17.0.1.jsa")).exists();
+    assertThat(folder.resolve("home/archives/server-25.0.1.jsa")).exists();
     run("home/bin/stele", "C.UTF-8", "--archive-classes");
-    assertThat(Files.readString(folder.resolve("builds.archives")).lines()).hasSize(4);
+    assertThat(Files.readString(folder.resolve("builds.archives")).lines()).hasSize(2);
 
-    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
+    write("jdk/release", "JAVA_VERSION=\"25.0.2\"\n");
     assertThat(run("home/bin/stele", "C.UTF-8", "get"))
-        .containsPattern("-XX:SharedArchiveFile=.*/cds-25.0.1.jsa");
-    assertThat(folder.resolve("home/archives/cds-25.0.1.jsa")).hasContent("linked");
+        .containsPattern("-XX:SharedArchiveFile=.*/cds-25.0.2.jsa");
+    assertThat(folder.resolve("home/archives/cds-25.0.2.jsa")).hasContent("linked");
   }
 
   @Test
@@ -125,7 +125,6 @@ final class LauncherIT {
 
   @Test
   void anUpgradeInPlaceDoesNotUseTheOldCacheEvenIfArchivingFails() throws Exception {
-    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
     write("lib/stele-cli-1.jar", "");
     date("lib/stele-cli-1.jar", 1_000);
     Files.createDirectories(folder.resolve("bin"));
@@ -211,17 +210,13 @@ final class LauncherIT {
   }
 
   @Test
-  void olderJdkRunsATreeButDoesNotBuildIt() throws Exception {
+  void olderJdkIsRefusedBeforeTheBuild() throws Exception {
     makeTree("tree");
-    run("tree/stele", "C", "get");
-    write("jdk/release", "JAVA_VERSION=\"17.0.1\"\n");
-    run("tree/stele", "C", "get");
-
-    editAfterTheBuild("class A { int b; }");
+    write("jdk/release", "JAVA_VERSION=\"21.0.1\"\n");
 
     assertThat(start("tree/stele", "C", "get").waitFor()).isEqualTo(ExitCode.USAGE);
-    assertThat(said()).contains("Java 17.0.1", "needs JDK 25");
-    assertThat(builds()).hasSize(1);
+    assertThat(said()).contains("Java 21.0.1", "needs Java 25");
+    assertThat(folder.resolve("builds")).doesNotExist();
   }
 
   @Test
@@ -305,7 +300,6 @@ final class LauncherIT {
   }
 
   private void makeTree(String tree) throws IOException {
-    write("jdk/release", "JAVA_VERSION=\"25.0.1\"\n");
     write(tree + "/pom.xml", "<project/>");
     for (String module : MODULES) {
       write(tree + "/" + module + "/pom.xml", "<project/>");

@@ -47,7 +47,7 @@ final class LauncherTest {
         java,
         """
         #!/bin/sh
-        [ "$2" != -version ] || { printf 'Picked up options\\n    java.version = 17.0.1\\n'; exit; }
+        [ "$2" != -version ] || { printf 'Picked up options\\n    java.version = 25.0.1\\n'; exit; }
         printf '%s\\n' "$@"
         """);
     assertThat(java.toFile().setExecutable(true)).isTrue();
@@ -122,21 +122,22 @@ final class LauncherTest {
     assertThat(flags("server")).noneMatch(flag -> flag.startsWith("-Xms"));
   }
 
-  /** An unknown option would stop the JVM. */
+  @Test
+  void nodeTrimsItsNativeHeap() throws Exception {
+    assertThat(flags("server")).contains("-XX:TrimNativeHeapInterval=10000");
+  }
+
   @ParameterizedTest
-  @CsvSource({"TrimNativeHeapInterval, true", "other options, false"})
-  void nodeTrimsItsNativeHeapOnlyIfTheJvmHasTheOption(String library, boolean trims)
-      throws Exception {
-    Path jdk = folder.resolve("jdk");
-    Files.writeString(
-        Files.createDirectories(jdk.resolve("lib/server")).resolve("libjvm.so"), library);
-    Files.writeString(jdk.resolve("release"), "JAVA_VERSION=\"17.0.1\"\n");
-    Path java = Files.createDirectories(jdk.resolve("bin")).resolve("java");
-    Files.writeString(java, "#!/bin/sh\nprintf '%s\\n' \"$@\"\n");
+  @ValueSource(strings = {"1.8.0_402", "17.0.15", "24"})
+  void olderJavaIsRefusedWithTheVariableThatSelectedIt(String version) throws Exception {
+    write("jdk/release", "JAVA_VERSION=\"" + version + "\"");
+    write("jdk/bin/java", "#!/bin/sh");
+    Path java = folder.resolve("jdk/bin/java");
     assertThat(java.toFile().setExecutable(true)).isTrue();
     variables.put("STELE_JAVA", java.toString());
 
-    assertThat(flags("server").contains("-XX:TrimNativeHeapInterval=10000")).isEqualTo(trims);
+    assertThat(String.join("\n", said(ExitCode.USAGE, "get")))
+        .contains("is Java " + version, "needs Java 25", "set STELE_JAVA");
   }
 
   private void installDirectives() throws IOException {

@@ -41,7 +41,7 @@ import picocli.CommandLine.Spec;
           + " runs in a new JVM with default flags.",
       "",
       "Stele runs as the Linux archive does: with its launcher, a runtime linked from the"
-          + " newest installed LTS JDK, and class archives. The report warns of any difference.",
+          + " running JDK, and class archives. The report warns of any difference.",
       "",
       "A difference counts only if the medians of at least three rounds differ by more than 20%%,"
           + " the ranges of the rounds do not overlap, and a separate run shows the same.",

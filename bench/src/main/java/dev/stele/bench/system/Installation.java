@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * change.
  */
 final class Installation {
-  /** The Java version of released archives. Locally, the newest installed LTS JDK is linked. */
+  /** The Java version of released archives. Locally, the running JDK is linked. */
   private static final int SHIPPED_JAVA = 25;
 
   private final Path tree;
