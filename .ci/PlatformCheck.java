@@ -35,7 +35,8 @@ public final class PlatformCheck {
   private static final long START_NANOS = System.nanoTime();
 
   public static void main(String[] args) throws Exception {
-    passed("started on " + System.getProperty("os.name") + " " + System.getProperty("os.arch"));
+    String system = System.getProperty("os.name") + " " + System.getProperty("os.arch");
+    passed("started on " + system + ", Java " + Runtime.version());
     int port = Integer.parseInt(args[0]);
     StoreConfig config = StoreConfig.builder().dataDir(FILES.resolve("data")).ports(port).build();
     String endpoint = "127.0.0.1:" + port;

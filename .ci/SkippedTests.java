@@ -49,7 +49,7 @@ final class SkippedTests {
   private static List<Path> reportsSince(Instant start) throws Exception {
     List<Path> reports = new ArrayList<>();
     for (Path module : modules()) {
-      for (String kind : List.of("surefire", "failsafe", "second-java")) {
+      for (String kind : List.of("surefire", "failsafe")) {
         Path directory = module.resolve("target/" + kind + "-reports");
         if (Files.isDirectory(directory)) {
           try (Stream<Path> files = Files.list(directory)) {

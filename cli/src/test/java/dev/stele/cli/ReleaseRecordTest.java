@@ -46,7 +46,6 @@ final class ReleaseRecordTest {
   /** Stands in for the build of the archives. */
   private static final String ARCHIVES =
       """
-      jdk() { echo /jdk; }
       mvn() {
         echo built >>../builds
         mkdir -p {cli/package,jepsen}/target target/stele/bin target/jepsen && cp stele target/stele/bin
@@ -59,7 +58,7 @@ final class ReleaseRecordTest {
       """
       #!/usr/bin/env bash
       arguments=" $* "; out=${arguments#* --out }; out=${out%% *}
-      jvm="Java ${RUNTIME:-25}.0${STELE_SERVER_LOAD:+, C2}"; [[ -z $STELE_JAVA ]] || jvm='Java 17.0'
+      jvm="Java ${RUNTIME:-25}.0${STELE_SERVER_LOAD:+, C2}"
       cell() { mkdir -p "$1/cells" && echo '{"fault":"'"$2"'","jvm":{"summary":"'"$jvm"'"},"strikes":[{},{}],"workloads":[{"ok":600,"verdict":"'"$3"'"}]}' >"$1/cells/$2.json"; }
       case $2 in
         list) jq -n '{faults: [{name: ("none", "kill", "dns", "versions", "processes", "ring")}], mutants: [{name: ("a", "b", "c")}]}' ;;
