@@ -14,7 +14,7 @@
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-cloud.version>2025.0.0</spring-cloud.version>
     <shedlock.version>6.10.0</shedlock.version>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>

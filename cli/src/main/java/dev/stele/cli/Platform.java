@@ -23,13 +23,6 @@ public final class Platform {
   @SuppressWarnings("SystemConsoleNull")
   static boolean hasConsole() {
     Console console = System.console();
-    try {
-      // Java 22 to 24 have a console even without a terminal.
-      return console != null
-          && (Runtime.version().feature() < 22
-              || (Boolean) Console.class.getMethod("isTerminal").invoke(console));
-    } catch (ReflectiveOperationException unknown) {
-      return false;
-    }
+    return console != null && console.isTerminal();
   }
 }

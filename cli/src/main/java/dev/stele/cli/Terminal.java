@@ -39,7 +39,7 @@ public record Terminal(
     boolean interactive,
     Connector stores) {
 
-  /** Set by the launcher, which can detect a terminal; since Java 22 the JVM cannot. */
+  /** Set by the launcher, because the JVM cannot tell whether standard error is a terminal. */
   private static final String INTERACTIVE = "stele.interactive";
 
   public Terminal {

@@ -101,7 +101,7 @@ final class PageCode {
                 messages,
                 FILES,
                 null,
-                List.of("--release", "17", "-proc:none", "-nowarn"),
+                List.of("--release", "25", "-proc:none", "-nowarn"),
                 null,
                 List.of(new Source(name, source)))
             .call();

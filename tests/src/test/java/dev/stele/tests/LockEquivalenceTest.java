@@ -34,18 +34,17 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Runs the same programs on {@link ReentrantLock} and on {@link FencedLock}, in each place where
- * Java runs code. The long run repeats it on JDK 25, which adds virtual threads.
+ * Java runs code.
  */
 @Tag("integration")
 @SuppressWarnings("LockNotBeforeTry") // the results of the single calls are under test
@@ -82,18 +81,13 @@ final class LockEquivalenceTest {
     void run() throws Exception;
   }
 
-  static Stream<Place> places() {
-    return Stream.of(Place.values())
-        .filter(place -> place != Place.VIRTUAL_THREADS || Runtime.version().feature() >= 21);
-  }
-
   @AfterEach
   void stopThePools() {
     pools.forEach(ExecutorService::shutdownNow);
   }
 
   @ParameterizedTest
-  @MethodSource("places")
+  @EnumSource
   void programsGiveEqualResults(Place place) throws Exception {
     Runner runner = runner(place);
     List<Object> expected = new Programs(runner, ReentrantLock::new).results();
@@ -129,11 +123,7 @@ final class LockEquivalenceTest {
       case OWN_FORK_JOIN_POOL -> on(stoppedLater(new ForkJoinPool(1)));
       case PARALLEL_STREAM ->
           tasks -> runAsync(() -> tasks.parallelStream().forEach(Runnable::run));
-      case VIRTUAL_THREADS ->
-          on(
-              stoppedLater(
-                  (ExecutorService)
-                      Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null)));
+      case VIRTUAL_THREADS -> on(stoppedLater(Executors.newVirtualThreadPerTaskExecutor()));
       case TIMER_OF_FUTURES ->
           on(CompletableFuture.delayedExecutor(1, MILLISECONDS, Runnable::run));
       case FUTURE_CALLBACKS -> on(this::inCallback);

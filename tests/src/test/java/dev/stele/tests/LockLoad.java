@@ -109,11 +109,7 @@ final class LockLoad {
   }
 
   private void onAllThreads(Callable<Boolean> work) throws Exception {
-    ExecutorService pool =
-        Runtime.version().feature() < 21
-            ? Executors.newCachedThreadPool()
-            : (ExecutorService)
-                Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+    ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor();
     try {
       for (Future<Boolean> each : pool.invokeAll(Collections.nCopies(threads, work))) {
         each.get();

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * A problem with a certificate or a key, described in one sentence for the person who can fix it.
  */
 public final class CertificateProblem extends CertificateException {
-  /** Java 23 and later prefix the message with the alert's name, in parentheses. */
+  /** The JDK prefixes the message with the alert's name, in parentheses. */
   private static final Pattern ALERT = Pattern.compile("Received fatal alert: (\\w+)");
 
   private static final String CERTIFICATE_ALERT = ".*certificate.*|unknown_ca";

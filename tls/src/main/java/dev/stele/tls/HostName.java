@@ -2,7 +2,6 @@
 package dev.stele.tls;
 
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -12,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 /** Host names and IP addresses as they appear in certificates. Never performs a DNS lookup. */
 final class HostName {
   private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
+  private static final Pattern LONG_NUMBER = Pattern.compile("[0-9]{4}");
   private static final Pattern NAME =
       Pattern.compile("(\\*\\.)?[A-Za-z0-9_]([A-Za-z0-9_-]*)(\\.[A-Za-z0-9_][A-Za-z0-9_-]*)*\\.?");
   private static final int MAX_LENGTH = 253;
@@ -23,17 +23,13 @@ final class HostName {
     if (!IPV4.matcher(host).matches() && host.indexOf(':') < 0) {
       return Optional.empty();
     }
-    if (host.indexOf(':') < 0) {
-      for (String number : host.split("\\.", -1)) {
-        // The JDK would perform a DNS lookup for an invalid address.
-        if (number.length() > 3 || Integer.parseInt(number) > 255) {
-          throw noAddress(host, null);
-        }
-      }
+    // The JDK would read 0177 as decimal, but other programs read it as octal.
+    if (host.indexOf(':') < 0 && LONG_NUMBER.matcher(host).find()) {
+      throw noAddress(host, null);
     }
     try {
-      return Optional.of(InetAddress.getByName(host).getAddress());
-    } catch (UnknownHostException e) {
+      return Optional.of(InetAddress.ofLiteral(host).getAddress());
+    } catch (IllegalArgumentException e) {
       throw noAddress(host, e);
     }
   }

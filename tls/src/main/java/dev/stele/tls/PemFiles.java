@@ -106,7 +106,7 @@ public final class PemFiles {
     } catch (CertificateException | RuntimeException e) {
       throw new CertificateProblem(file + " has a damaged certificate: " + e.getMessage(), e);
     } catch (StackOverflowError e) {
-      // Older updates of JDK 17 do not limit their recursion.
+      // Older updates of the JDK do not limit their recursion.
       throw new CertificateProblem(file + " has a damaged certificate: it is nested too deeply");
     }
   }

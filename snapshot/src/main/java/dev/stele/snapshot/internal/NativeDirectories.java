@@ -123,7 +123,10 @@ final class NativeDirectories {
     try {
       Path probe =
           Files.createTempFile(
-              created(directory), PREFIX, "", PrivateFiles.mode(directory, "rwx------"));
+              Files.createDirectories(directory),
+              PREFIX,
+              "",
+              PrivateFiles.mode(directory, "rwx------"));
       try {
         return Files.isExecutable(probe);
       } finally {
@@ -134,14 +137,9 @@ final class NativeDirectories {
     }
   }
 
-  /** Java 17 refuses to create directories at a symbolic link, which /tmp is on macOS. */
-  private static Path created(Path directory) throws IOException {
-    return Files.isDirectory(directory) ? directory : Files.createDirectories(directory);
-  }
-
   /** Creates a private directory, and deletes those that earlier processes had to leave. */
   static Path createIn(Path parent) throws IOException {
-    Path directory = Files.createTempDirectory(created(parent), PREFIX);
+    Path directory = Files.createTempDirectory(Files.createDirectories(parent), PREFIX);
     Instant before = Instant.now().minus(ABANDONED_AFTER);
     try (DirectoryStream<Path> others = Files.newDirectoryStream(parent, PREFIX + "[0-9]*")) {
       for (Path other : others) {

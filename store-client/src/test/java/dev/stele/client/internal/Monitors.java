@@ -32,10 +32,6 @@ final class Monitors {
     }
     long[] self = {Thread.currentThread().threadId()};
     ThreadInfo info = ManagementFactory.getThreadMXBean().getThreadInfo(self, true, false)[0];
-    if (info == null) {
-      // The JVM reports nothing about a virtual thread. The run on JDK 17 checks these calls.
-      return;
-    }
     for (MonitorInfo monitor : info.getLockedMonitors()) {
       StackTraceElement where = monitor.getLockedStackFrame();
       String owner = where.getClassName();

@@ -16,9 +16,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The threads of one node. A thread joins its creator's group, and a node opens on a thread of this
  * one. So it also has the threads that Ratis and Netty start, and learns of every death among them.
- *
- * <p>Before Java 19 the parent holds this group forever. It is not destroyed, because a shutdown
- * hook or a thread pool that a library created in it could then never start.
  */
 final class NodeThreads extends ThreadGroup {
   private static final Duration END_TIMEOUT = Duration.ofSeconds(3);

@@ -266,7 +266,7 @@ final class MutatedCredentialsTest {
     }
   }
 
-  /** Older updates of JDK 17 overflow the stack when they parse this. */
+  /** Older updates of the JDK overflow the stack when they parse this. */
   @Test
   void deeplyNestedCertificateEndsOnlyItsConnection() throws Exception {
     SSLEngine client = SSLContext.getDefault().createSSLEngine();

@@ -32,14 +32,11 @@ final class UnloadingIT {
           // The JDK's own, after RocksDB has run a command to detect musl.
           .filteredOn(thread -> !thread.getName().startsWith("process reaper"))
           .isSubsetOf(before);
-      // Older JVMs never release a thread group.
-      if (Runtime.version().feature() >= 21) {
-        long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
-        while (!loader.refersTo(null) && System.nanoTime() - deadlineNanos < 0) {
-          clearSoftReferences();
-        }
-        assertThat(loader.get()).isNull();
+      long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+      while (!loader.refersTo(null) && System.nanoTime() - deadlineNanos < 0) {
+        clearSoftReferences();
       }
+      assertThat(loader.get()).isNull();
     }
   }
 

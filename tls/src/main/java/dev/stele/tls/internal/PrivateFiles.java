@@ -43,7 +43,7 @@ public final class PrivateFiles {
 
   /** Creates a directory and its parents, unless it exists, so that only its owner can use it. */
   public static void createDirectories(Path directory) throws IOException {
-    // This also accepts a symbolic link to a directory, which Java 17 does not.
+    // An existing directory keeps its ACL.
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(directory, mode(directory, "rwx------"));
       restrictAcl(directory);

@@ -56,9 +56,7 @@ final class CacheFile {
     if (directory == null) {
       throw new IOException(file + " is a directory, not a file");
     }
-    if (!Files.isDirectory(directory)) {
-      Files.createDirectories(directory);
-    }
+    Files.createDirectories(directory);
     Path next = Files.createTempFile(directory, ".stele-config", null);
     try {
       try (OutputStream out = Files.newOutputStream(next, StandardOpenOption.SYNC)) {

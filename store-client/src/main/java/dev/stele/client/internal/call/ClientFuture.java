@@ -99,8 +99,8 @@ public class ClientFuture<T> extends CompletableFuture<T> {
   /** Recreates the exception on this thread. */
   private RuntimeException here(RuntimeException thrown) {
     if (thrown instanceof CancellationException) {
-      // JDK 25 throws a new exception whose message is only "join" or "get". A dependent stage
-      // receives the original, which has the reason, on every JDK.
+      // The JDK throws a new exception whose message is only "join" or "get". A dependent stage
+      // receives the original, which has the reason.
       Throwable original = handle((value, failure) -> failure).join();
       CancellationException cancelled = new CancellationException(original.getMessage());
       cancelled.initCause(original);

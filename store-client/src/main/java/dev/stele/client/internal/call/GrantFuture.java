@@ -262,8 +262,7 @@ final class GrantFuture<T> extends ClientFuture<T> {
     return isDone() ? join() : valueIfAbsent;
   }
 
-  /** Overrides the method of Java 19. */
-  @SuppressWarnings({"MissingOverride", "EffectivelyPrivate"})
+  @Override
   public T resultNow() {
     if (!isDone() || isCompletedExceptionally()) {
       throw new IllegalStateException("the future has no result");

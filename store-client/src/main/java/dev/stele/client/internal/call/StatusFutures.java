@@ -140,8 +140,7 @@ public final class StatusFutures<T extends @Nullable Object> {
       return isDue() ? result.get() : super.getNow(valueIfAbsent);
     }
 
-    /** Overrides the method of Java 19. */
-    @SuppressWarnings({"MissingOverride", "EffectivelyPrivate", "UnusedMethod"})
+    @Override
     public T resultNow() {
       if (!isDone() || isCompletedExceptionally()) {
         throw new IllegalStateException("the future has no result");

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Waits for a future without running other work on the waiting thread. The waits of {@link
  * CompletableFuture} run the future's callbacks and, in a {@link ForkJoinPool}, queued tasks. Such
  * work would reenter the locks that the thread holds, or wait for a lock on top of its holder.
- * Hiding the pool in {@code defaultExecutor} prevents that on JDK 17, but not on JDK 25.
+ * Hiding the pool in {@code defaultExecutor} does not prevent that.
  */
 public final class FutureWait implements ForkJoinPool.ManagedBlocker {
   private final CountDownLatch done = new CountDownLatch(1);

@@ -26,8 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One thread's wait for a lock. It queues in this client first, and then at the store, which places
- * it by the start of the whole wait. It never blocks in a monitor, which would pin a virtual
- * thread.
+ * it by the start of the whole wait.
  */
 final class LockWait {
   /** Over a century, and still safe to add to. */

@@ -59,10 +59,7 @@ final class DiskCopy {
 
   /** Writes a copy. It replaces the last one once it is durable. */
   void write(DefaultReplicaView view) throws IOException {
-    // Java 17 refuses to create directories at a symbolic link.
-    if (!Files.isDirectory(directory)) {
-      Files.createDirectories(directory);
-    }
+    Files.createDirectories(directory);
     WholeFile.write(file, out -> snapshots.write(view, out));
   }
 

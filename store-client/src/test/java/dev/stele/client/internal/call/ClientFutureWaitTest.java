@@ -56,7 +56,7 @@ final class ClientFutureWaitTest {
     pool.shutdownNow();
   }
 
-  /** On JDK 17, a wait runs the tasks of the future's default executor. */
+  /** Returns a future whose asynchronous stages run in the pool. */
   private CompletableFuture<Thread> future(Wait wait) {
     if (wait == Wait.AWAIT_PLAIN_FUTURE) {
       return new CompletableFuture<>() {

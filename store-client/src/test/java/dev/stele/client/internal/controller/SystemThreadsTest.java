@@ -26,7 +26,7 @@ final class SystemThreadsTest {
   void defaultThreadsAreNotVirtual() throws Exception {
     CompletableFuture<Thread> thread = new CompletableFuture<>();
     SystemThreads.named("work-").start(() -> thread.complete(Thread.currentThread()));
-    assertThat(thread.get(30, SECONDS)).isExactlyInstanceOf(Thread.class);
+    assertThat(thread.get(30, SECONDS).isVirtual()).isFalse();
   }
 
   @Test

@@ -7,7 +7,6 @@ import dev.stele.server.core.kind.Ipv4;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Limits;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.regex.Pattern;
 
 /** Checks addresses of the form {@code host:port}. */
@@ -64,10 +63,9 @@ public final class AddressParser {
       return false;
     }
     try {
-      // An address in brackets is parsed, and never looked up.
-      InetAddress unused = InetAddress.getByName(host);
+      InetAddress unused = InetAddress.ofLiteral(host);
       return true;
-    } catch (UnknownHostException e) {
+    } catch (IllegalArgumentException e) {
       return false;
     }
   }

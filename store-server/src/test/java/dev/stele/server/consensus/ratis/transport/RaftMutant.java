@@ -199,8 +199,7 @@ public enum RaftMutant {
 
   /** Compiles all mutants into one copy, because loading and warming up a copy takes a second. */
   static void compileTo(Path directory) throws IOException {
-    List<String> arguments =
-        new ArrayList<>(List.of("-proc:none", "-Xlint:-options", "-source", "17", "-target", "17"));
+    List<String> arguments = new ArrayList<>(List.of("-proc:none"));
     arguments.addAll(List.of("-encoding", "UTF-8", "-d", directory.toString()));
     try (Stream<Path> files = Files.walk(Path.of("src/main/java/dev/stele/server/consensus"))) {
       for (Path file : files.toList()) {
