@@ -35,6 +35,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -83,6 +84,9 @@ public final class StoreServer implements AutoCloseable {
 
   /** The nodes in this JVM that have started and not stopped. */
   private static final AtomicInteger RUNNING = new AtomicInteger();
+
+  /** Kept, because a library that the JVM has denied once hangs or fails differently afterwards. */
+  private static final AtomicReference<@Nullable String> JVM_DENIAL = new AtomicReference<>();
 
   private final StoreConfig config;
   private final Options options;
@@ -201,6 +205,7 @@ public final class StoreServer implements AutoCloseable {
    * @throws StartException if a component cannot be opened, for example because a port is in use
    */
   public static StoreServer start(StoreConfig config, Options options) {
+    refuseIfDenied(config, null);
     Supervisor supervisor = new Supervisor(config.node().id(), config.node().dataDir());
     FaultPolicy policy = options.faults().orElse(supervisor);
     NodeThreads threads =
@@ -214,12 +219,17 @@ public final class StoreServer implements AutoCloseable {
     } catch (RuntimeException | Error e) {
       threads.stopReporting();
       threads.awaitEnd(false);
-      Optional<String> denial = JvmRestrictions.explain(e);
-      if (denial.isPresent()) {
-        String message = "node " + config.node().id() + " cannot start: " + denial.get();
-        throw new StartException(message, e, StartException.INPUT);
-      }
+      JvmRestrictions.explain(e).ifPresent(JVM_DENIAL::set);
+      refuseIfDenied(config, e);
       throw e;
+    }
+  }
+
+  private static void refuseIfDenied(StoreConfig config, @Nullable Throwable cause) {
+    String denial = JVM_DENIAL.get();
+    if (denial != null) {
+      String message = "node " + config.node().id() + " cannot start: " + denial;
+      throw new StartException(message, cause, StartException.INPUT);
     }
   }
 

@@ -52,6 +52,12 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
     if (System.getProperty(FLIGHT_RECORDER) == null) {
       System.setProperty(FLIGHT_RECORDER, "false");
     }
+    // A program on the archive's lib directory shares the server's Netty. gRPC would probe its
+    // epoll, and the JVM would warn. Any other unshaded Netty is the application's.
+    if (!NettyChannels.class.getModule().isNativeAccessEnabled()
+        && NettyChannels.class.getResource("/dev/stele/cli/Main.class") != null) {
+      System.getProperties().putIfAbsent("io.netty.transport.noNative", "true");
+    }
   }
 
   private final Duration connectTimeout;

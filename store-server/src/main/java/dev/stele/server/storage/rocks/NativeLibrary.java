@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.jar.JarEntry;
 import java.util.zip.CRC32;
 import java.util.zip.CheckedInputStream;
-import org.jspecify.annotations.Nullable;
 import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.RocksDB;
 import org.rocksdb.util.Environment;
@@ -38,9 +37,6 @@ public final class NativeLibrary {
 
   /** The version that Stele is built and tested with. */
   static final String VERSION = "11.14.0";
-
-  /** After a denial, RocksDB would wait for the first attempt to end. */
-  private static @Nullable IllegalCallerException denial;
 
   private NativeLibrary() {}
 
@@ -75,7 +71,7 @@ public final class NativeLibrary {
     try {
       // Windows cannot delete a loaded library, so a test could not delete its data directory.
       if (!PlatformFiles.isWindows(directory) && unpack(directory)) {
-        loadFrom(directory.toAbsolutePath());
+        RocksDB.loadLibrary(List.of(directory.toAbsolutePath().toString()));
         return;
       }
     } catch (IOException | UnsatisfiedLinkError e) {
@@ -104,7 +100,7 @@ public final class NativeLibrary {
           System.getenv("ROCKSDB_SHAREDLIB_DIR"),
           directory -> {
             if (unpack(directory)) {
-              loadFrom(directory);
+              RocksDB.loadLibrary(List.of(directory.toString()));
             } else {
               loadWithRocksDb(directory);
             }
@@ -112,18 +108,6 @@ public final class NativeLibrary {
     } catch (IOException e) {
       // Without the cause, or it would be reported as a failure of the data directory's disk.
       throw new IllegalStateException(e.getMessage());
-    }
-  }
-
-  private static void loadFrom(Path directory) {
-    if (denial != null) {
-      throw denial;
-    }
-    try {
-      RocksDB.loadLibrary(List.of(directory.toString()));
-    } catch (IllegalCallerException e) {
-      denial = e;
-      throw e;
     }
   }
 
