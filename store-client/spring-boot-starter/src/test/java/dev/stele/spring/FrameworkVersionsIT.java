@@ -63,7 +63,7 @@ final class FrameworkVersionsIT {
             "org.junit.jupiter:junit-jupiter:" + version("junit-6"),
             "ch.qos.logback:logback-classic:" + version("logback"),
             "io.micrometer:micrometer-registry-prometheus:" + version("micrometer"),
-            "tools.jackson.core:jackson-databind:" + version("jackson-3")));
+            "tools.jackson.core:jackson-databind:" + version("jackson")));
   }
 
   @ParameterizedTest

@@ -9,6 +9,7 @@ import com.networknt.schema.SchemaException;
 import com.networknt.schema.SchemaLocation;
 import com.networknt.schema.SchemaRegistry;
 import com.networknt.schema.SchemaRegistryConfig;
+import com.networknt.schema.dialect.DefaultDialectRegistry;
 import com.networknt.schema.dialect.Dialect;
 import com.networknt.schema.dialect.Dialects;
 import com.networknt.schema.path.PathType;
@@ -33,7 +34,6 @@ import tools.jackson.core.ObjectReadContext;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.StreamReadFeature;
 import tools.jackson.core.json.JsonFactory;
-import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.NullNode;
@@ -48,10 +48,14 @@ import tools.jackson.databind.node.NullNode;
  * Thread-safe.
  */
 public final class JsonSchemaValidator {
-  private static final Dialect DEFAULT = Dialects.getDraft202012();
+  private static final Dialect DEFAULT = ReleasedKeywords.in(Dialects.getDraft202012());
 
   private static final Map<String, Dialect> DIALECTS =
-      List.of(DEFAULT, Dialects.getDraft201909(), Dialects.getDraft7()).stream()
+      List.of(
+              DEFAULT,
+              ReleasedKeywords.in(Dialects.getDraft201909()),
+              ReleasedKeywords.in(Dialects.getDraft7()))
+          .stream()
           .collect(Collectors.toMap(dialect -> withoutHash(dialect.getId()), Function.identity()));
 
   /** The meta-schemas that ship with the library. */
@@ -110,6 +114,7 @@ public final class JsonSchemaValidator {
               dialect,
               builder ->
                   builder
+                      .dialectRegistry(new DefaultDialectRegistry(DIALECTS.values()))
                       .schemaRegistryConfig(config().regularExpressionFactory(patterns).build())
                       .schemaLoader(loader -> loader.allow(iri -> false)));
       Schema schema = nothingElse.getSchema(node);
@@ -118,7 +123,7 @@ public final class JsonSchemaValidator {
       evaluate(schema, NullNode.getInstance(), 0, () -> true);
       return new JsonSchemaValidator(
           schema, (long) CompiledSchemas.BYTES_PER_CHAR * text.length() + patterns.loaded());
-    } catch (SchemaException e) {
+    } catch (SchemaException | JacksonException e) {
       throw new BadJsonException("cannot be used: " + e.getMessage());
     } catch (BoundedEvaluation.TooMuchException e) {
       throw new BadJsonException("cannot be used: it takes too many steps");
@@ -156,7 +161,7 @@ public final class JsonSchemaValidator {
               "validation needs more than %d steps or %d nested schemas",
               BoundedEvaluation.maxSteps(bodyBytes),
               BoundedEvaluation.MAX_DEPTH));
-    } catch (SchemaException e) {
+    } catch (SchemaException | JacksonException e) {
       return Optional.of("validation failed: " + e.getMessage());
     }
   }
@@ -291,7 +296,7 @@ public final class JsonSchemaValidator {
             .build();
 
     private static final JsonMapper MAPPER =
-        JsonMapper.builder(FACTORY).enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS).build();
+        JsonMapper.builder(FACTORY).nodeFactory(new LargeNumbers()).build();
 
     private JsonText() {}
 

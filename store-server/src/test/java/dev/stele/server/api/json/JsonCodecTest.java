@@ -134,7 +134,7 @@ final class JsonCodecTest {
           {'ifRevision':1.5}                  | ifRevision         | but is 1.5
           {'ifRevision':'٣'}                  | ifRevision         | must be an integer
           {'ifRevision':18446744073709551616} | ifRevision         | from 0 to 2^64-1
-          {'ifRevision':1,'ifRevision':2}     | ifRevision         | Duplicate field
+          {'ifRevision':1,'ifRevision':2}     | ifRevision         | Duplicate Object property
           {'ifRevision':1,'if_revision':2}    | if_revision        | is given twice
           {'ifRevision':1,'ifAbsent':true}    | ifAbsent           | cannot be combined with ifRevision
           {'ifAbsent':'true'}                 | ifAbsent           | must be true or false
@@ -148,7 +148,7 @@ final class JsonCodecTest {
           {'key':'desired/a','body':{'r':1}}  | body.r             | is not a field of DesiredState
           {'key':'desired/a','body':'x'}      | body               | must be an object
           {'key':'claim/a','body':{'state':'X'}} | body.state      | one of IDLE, OWNED
-          {'key':'doc/a','body':{'a':1,'a':1}} | body.a            | Duplicate field
+          {'key':'doc/a','body':{'a':1,'a':1}} | body.a            | Duplicate Object property
           {'key':'doc/a','body':{'base64':'?'}} | body             | is not valid base64
           {'key':'stele-auth/a','body':{}}    | body               | must be a string
           {'key':'doc/a'                      | key                | is not valid JSON at line 1, column 15
