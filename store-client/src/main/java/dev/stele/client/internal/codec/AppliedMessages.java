@@ -22,10 +22,10 @@ public final class AppliedMessages {
             .setHeader(header)
             .setRevision(query.revision())
             .addAllExpected(query.expected());
-    if (query.need() instanceof AppliedQuery.Count count) {
-      request.setCount(count.watchers());
-    } else if (query.need() instanceof AppliedQuery.Percent percent) {
-      request.setPercent(percent.percent());
+    switch (query.need()) {
+      case AppliedQuery.All _ -> {}
+      case AppliedQuery.Count(int watchers) -> request.setCount(watchers);
+      case AppliedQuery.Percent(int percent) -> request.setPercent(percent);
     }
     query.selector().ifPresent(selector -> request.setSelector(selector(selector)));
     return request.build();
@@ -33,10 +33,10 @@ public final class AppliedMessages {
 
   private static WatchSelector selector(Selector selector) {
     WatchSelector.Builder message = WatchSelector.newBuilder();
-    if (selector instanceof Selector.Range range) {
-      message.setRange(Requests.range(range));
-    } else if (selector instanceof Selector.Prefix) {
-      message.setPrefix(Requests.prefix(selector));
+    switch (selector) {
+      case Selector.All _ -> {}
+      case Selector.Prefix prefix -> message.setPrefix(Requests.prefix(prefix));
+      case Selector.Range range -> message.setRange(Requests.range(range));
     }
     return message.build();
   }

@@ -372,18 +372,19 @@ public final class BodyCodecs {
               .setOnLoss(dev.stele.proto.v1.Pool.Loss.valueOf(body.onLoss().name()))
               .setMaxOwned(body.maxOwned())
               .setMaxOwnedPerOwner(body.maxOwnedPerOwner());
-      Pool.Range range = body.range();
-      if (range instanceof Pool.Numbers numbers) {
-        message.setNumbers(
-            NumberRange.newBuilder().setFirst(numbers.first()).setLast(numbers.last()));
-      } else if (range instanceof Pool.Addresses addresses) {
-        message.setAddresses(
-            AddressRange.newBuilder().setFirst(addresses.first()).setLast(addresses.last()));
-      } else if (range instanceof Pool.Subnets subnets) {
-        message.setSubnets(
-            SubnetRange.newBuilder()
-                .setNetwork(subnets.network())
-                .setPrefixLength(subnets.prefixLength()));
+      switch (body.range()) {
+        case Pool.Numbers numbers ->
+            message.setNumbers(
+                NumberRange.newBuilder().setFirst(numbers.first()).setLast(numbers.last()));
+        case Pool.Addresses addresses ->
+            message.setAddresses(
+                AddressRange.newBuilder().setFirst(addresses.first()).setLast(addresses.last()));
+        case Pool.Subnets subnets ->
+            message.setSubnets(
+                SubnetRange.newBuilder()
+                    .setNetwork(subnets.network())
+                    .setPrefixLength(subnets.prefixLength()));
+        case Pool.Listed _ -> {}
       }
       return message.build();
     }

@@ -32,6 +32,7 @@ public final class Requests {
     PutRequest.Builder request =
         PutRequest.newBuilder().setHeader(header).setKey(bytes(key)).setBody(bytes(body));
     Expect expect = options.expect();
+    // Not a switch: linking a process's first pattern switch would add 3 ms to each `stele put`.
     if (expect instanceof Expect.AtRevision at) {
       request.setIfRevision(at.revision());
     } else if (expect == Expect.absent()) {
@@ -81,6 +82,7 @@ public final class Requests {
             .setRead(Reads.message(Reads.ofPage(options.mode(), options.from())))
             .setLimit(options.limit())
             .setKeysOnly(options.keysOnly());
+    // Not a switch: linking a process's first pattern switch would add 3 ms to each `stele list`.
     if (selector instanceof Selector.Range range) {
       request.setRange(range(range));
     } else if (selector instanceof Selector.Prefix) {
@@ -150,6 +152,7 @@ public final class Requests {
     private Reads() {}
 
     static dev.stele.proto.v1.ReadMode message(ReadMode mode) {
+      // Not a switch: linking a process's first pattern switch would add 3 ms to each `stele get`.
       if (mode instanceof ReadMode.AtLeast atLeast) {
         return dev.stele.proto.v1.ReadMode.newBuilder().setAtLeast(atLeast.revision()).build();
       }

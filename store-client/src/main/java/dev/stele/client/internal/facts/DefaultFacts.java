@@ -358,45 +358,36 @@ public final class DefaultFacts implements Facts {
           dev.stele.proto.v1.Compare.newBuilder()
               .setKey(Requests.bytes(compare.key()))
               .setRelation(dev.stele.proto.v1.Compare.Relation.valueOf(compare.relation().name()));
-      Compare.Target target = compare.target();
-      if (target instanceof Compare.Exists exists) {
-        message.setExists(exists.exists());
-      } else if (target instanceof Compare.CreateRevision create) {
-        message.setCreateRevision(create.revision());
-      } else if (target instanceof Compare.ModRevision mod) {
-        message.setModRevision(mod.revision());
-      } else if (target instanceof Compare.Version version) {
-        message.setVersion(version.version());
-      } else if (target instanceof Compare.LeaseToken lease) {
-        message.setLeaseToken(lease.token());
-      } else {
-        message.setBody(Requests.bytes(((Compare.Body) target).bytes().clone()));
+      switch (compare.target()) {
+        case Compare.Exists(boolean exists) -> message.setExists(exists);
+        case Compare.CreateRevision(long revision) -> message.setCreateRevision(revision);
+        case Compare.ModRevision(long revision) -> message.setModRevision(revision);
+        case Compare.Version(long version) -> message.setVersion(version);
+        case Compare.LeaseToken(long token) -> message.setLeaseToken(token);
+        case Compare.Body body -> message.setBody(Requests.bytes(body.bytes().clone()));
       }
       return message.build();
     }
 
     private static dev.stele.proto.v1.Operation message(Operation operation) {
       dev.stele.proto.v1.Operation.Builder message = dev.stele.proto.v1.Operation.newBuilder();
-      if (operation instanceof Operation.Put put) {
-        dev.stele.proto.v1.Operation.Put.Builder builder =
-            message
-                .getPutBuilder()
-                .setKey(Requests.bytes(put.key()))
-                .setBody(Requests.bytes(put.body()));
-        put.lease().ifPresent(lease -> builder.setLease(Requests.lease(lease)));
-      } else if (operation instanceof Operation.Delete delete) {
-        message.getDeleteBuilder().setKey(Requests.bytes(delete.key()));
-      } else if (operation instanceof Operation.DeleteAll all) {
-        dev.stele.proto.v1.Operation.Delete.Builder builder = message.getDeleteBuilder();
-        if (all.selector() instanceof Selector.Range range) {
-          builder.setRange(Requests.range(range));
-        } else {
-          builder.setPrefix(Requests.prefix(all.selector()));
+      switch (operation) {
+        case Operation.Put put -> {
+          dev.stele.proto.v1.Operation.Put.Builder builder =
+              message
+                  .getPutBuilder()
+                  .setKey(Requests.bytes(put.key()))
+                  .setBody(Requests.bytes(put.body()));
+          put.lease().ifPresent(lease -> builder.setLease(Requests.lease(lease)));
         }
-      } else if (operation instanceof Operation.Get get) {
-        message.getGetBuilder().setKey(Requests.bytes(get.key()));
-      } else {
-        message.setList(message((Operation.ListFacts) operation));
+        case Operation.Delete delete ->
+            message.getDeleteBuilder().setKey(Requests.bytes(delete.key()));
+        case Operation.DeleteAll(Selector.Range range) ->
+            message.getDeleteBuilder().setRange(Requests.range(range));
+        case Operation.DeleteAll all ->
+            message.getDeleteBuilder().setPrefix(Requests.prefix(all.selector()));
+        case Operation.Get get -> message.getGetBuilder().setKey(Requests.bytes(get.key()));
+        case Operation.ListFacts list -> message.setList(message(list));
       }
       return message.build();
     }

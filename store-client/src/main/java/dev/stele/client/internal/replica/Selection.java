@@ -64,15 +64,13 @@ final class Selection {
     if (!prefixes.isEmpty()) {
       return String.join(", ", prefixes);
     }
-    if (selector instanceof Selector.Range range) {
+    return switch (selector) {
       // A single key is the range up to its successor.
-      return range.to().equals(range.from() + '\0')
-          ? range.from()
-          : range.from() + " to " + range.to();
-    }
-    return selector instanceof Selector.Prefix one && !one.prefix().isEmpty()
-        ? one.prefix()
-        : "all facts";
+      case Selector.Range(String from, String to) ->
+          to.equals(from + '\0') ? from : from + " to " + to;
+      case Selector.Prefix(String prefix) when !prefix.isEmpty() -> prefix;
+      case Selector.Prefix _, Selector.All _ -> "all facts";
+    };
   }
 
   /**
@@ -194,17 +192,17 @@ final class Selection {
     }
 
     static Span of(Selector selector) {
-      if (selector instanceof Selector.Range range) {
-        return new Span(utf8(range.from()), utf8(range.to()));
-      }
-      if (selector instanceof Selector.Prefix prefix && !prefix.prefix().isEmpty()) {
-        byte[] from = utf8(prefix.prefix());
-        byte[] to = from.clone();
-        // The highest byte never occurs in UTF-8.
-        to[to.length - 1]++;
-        return new Span(from, to);
-      }
-      return new Span(new byte[0], null);
+      return switch (selector) {
+        case Selector.Range range -> new Span(utf8(range.from()), utf8(range.to()));
+        case Selector.Prefix(String prefix) when !prefix.isEmpty() -> {
+          byte[] from = utf8(prefix);
+          byte[] to = from.clone();
+          // The highest byte never occurs in UTF-8.
+          to[to.length - 1]++;
+          yield new Span(from, to);
+        }
+        case Selector.Prefix _, Selector.All _ -> new Span(new byte[0], null);
+      };
     }
 
     boolean has(byte[] key) {

@@ -232,12 +232,13 @@ public final class NearbyNode {
 
   private void surveyed(Term surveyed, Result result) {
     long now = scheduler.nanoTime();
-    Choice found = null;
-    if (result instanceof Follower it) {
-      found = new Choice(it.endpoint(), false, it.readNanos(), it.leaderReadNanos(), now);
-    } else if (result instanceof Leader it) {
-      found = new Choice(it.endpoint(), true, it.readNanos(), it.readNanos(), now);
-    }
+    Choice found =
+        switch (result) {
+          case Follower it ->
+              new Choice(it.endpoint(), false, it.readNanos(), it.leaderReadNanos(), now);
+          case Leader it -> new Choice(it.endpoint(), true, it.readNanos(), it.readNanos(), now);
+          case OneNetwork _, DistanceSurvey.NoneCloser _, DistanceSurvey.Undecided _ -> null;
+        };
     Choice before = choice;
     if (before != null && found == null) {
       leave(before.endpoint, "it is not clearly better than the others");

@@ -48,12 +48,10 @@ record WatchSpec(
             .setStayWithoutLeader(stay)
             .setSharedEvents(true);
     keyPrefixes.forEach(prefix -> create.addKeyPrefixes(ByteString.copyFromUtf8(prefix)));
-    if (at instanceof Start.From from) {
-      create.setFromRevision(from.revision());
-    } else if (at == Start.Now.INSTANCE) {
-      create.setNow(true);
-    } else {
-      create.setInitialState(true);
+    switch (at) {
+      case Start.From from -> create.setFromRevision(from.revision());
+      case Start.Now _ -> create.setNow(true);
+      case Start.Initial _ -> create.setInitialState(true);
     }
     if (name != null) {
       create.setWatcher(WatcherName.newBuilder().setName(name).setIncarnation(incarnation));
@@ -63,10 +61,10 @@ record WatchSpec(
 
   private WatchSelector selectorMessage() {
     WatchSelector.Builder message = WatchSelector.newBuilder().addAllKinds(kinds);
-    if (selector instanceof Selector.Range range) {
-      message.setRange(Requests.range(range));
-    } else if (selector instanceof Selector.Prefix prefix) {
-      message.setPrefix(ByteString.copyFromUtf8(prefix.prefix()));
+    switch (selector) {
+      case Selector.All _ -> {}
+      case Selector.Prefix prefix -> message.setPrefix(ByteString.copyFromUtf8(prefix.prefix()));
+      case Selector.Range range -> message.setRange(Requests.range(range));
     }
     return message.build();
   }
