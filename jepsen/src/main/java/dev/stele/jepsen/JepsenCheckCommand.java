@@ -143,18 +143,18 @@ public final class JepsenCheckCommand extends OutputCommand {
             word(checked.verdict()),
             checked.result().operations(),
             String.join(", ", checked.result().verdicts().keySet()));
-    if (checked.verdict() instanceof Verdict.Anomalies anomalies) {
-      anomalies.first().forEach(anomaly -> line(anomaly.text()));
-      if (anomalies.total() > anomalies.first().size()) {
-        line(
-            String.format(
-                Locale.ROOT, "and %,d more", anomalies.total() - anomalies.first().size()));
+    switch (checked.verdict()) {
+      case Verdict.Anomalies anomalies -> {
+        anomalies.first().forEach(anomaly -> line(anomaly.text()));
+        if (anomalies.total() > anomalies.first().size()) {
+          line(
+              String.format(
+                  Locale.ROOT, "and %,d more", anomalies.total() - anomalies.first().size()));
+        }
+        anomalies.notes().forEach(note -> line("note: " + note));
       }
-      anomalies.notes().forEach(note -> line("note: " + note));
-    } else if (checked.verdict() instanceof Verdict.Unknown unknown) {
-      line(unknown.reason());
-    } else if (checked.verdict() instanceof Verdict.Valid valid) {
-      valid.notes().forEach(note -> line("note: " + note));
+      case Verdict.Unknown unknown -> line(unknown.reason());
+      case Verdict.Valid valid -> valid.notes().forEach(note -> line("note: " + note));
     }
   }
 
@@ -185,21 +185,21 @@ public final class JepsenCheckCommand extends OutputCommand {
 
   private static ObjectNode json(Verdict verdict) {
     ObjectNode node = Json.object().put("verdict", word(verdict));
-    if (verdict instanceof Verdict.Anomalies anomalies) {
-      node.put("total", anomalies.total());
-      ArrayNode first = node.putArray("anomalies");
-      anomalies
-          .first()
-          .forEach(anomaly -> {
-            ObjectNode each = first.addObject().put("name", anomaly.name());
-            ArrayNode evidence = each.put("says", anomaly.says()).putArray("evidence");
-            anomaly.evidence().forEach(operation -> evidence.add(operation.toString()));
-          });
-      anomalies.notes().forEach(node.putArray("notes")::add);
-    } else if (verdict instanceof Verdict.Unknown unknown) {
-      node.put("reason", unknown.reason());
-    } else if (verdict instanceof Verdict.Valid valid) {
-      valid.notes().forEach(node.putArray("notes")::add);
+    switch (verdict) {
+      case Verdict.Anomalies anomalies -> {
+        node.put("total", anomalies.total());
+        ArrayNode first = node.putArray("anomalies");
+        anomalies
+            .first()
+            .forEach(anomaly -> {
+              ObjectNode each = first.addObject().put("name", anomaly.name());
+              ArrayNode evidence = each.put("says", anomaly.says()).putArray("evidence");
+              anomaly.evidence().forEach(operation -> evidence.add(operation.toString()));
+            });
+        anomalies.notes().forEach(node.putArray("notes")::add);
+      }
+      case Verdict.Unknown unknown -> node.put("reason", unknown.reason());
+      case Verdict.Valid valid -> valid.notes().forEach(node.putArray("notes")::add);
     }
     return node;
   }

@@ -79,15 +79,11 @@ public final class PermissionEdits {
 
   /** The key or prefix that {@code operation} writes; empty for a read. */
   private static String key(Operation operation) {
-    if (operation instanceof Operation.Put put) {
-      return put.key().text();
-    }
-    if (operation instanceof Operation.Delete delete) {
-      return delete.key().text();
-    }
-    return operation instanceof Operation.DeleteAll all
-            && all.selector() instanceof Selector.Prefix prefix
-        ? prefix.prefix()
-        : "";
+    return switch (operation) {
+      case Operation.Put put -> put.key().text();
+      case Operation.Delete delete -> delete.key().text();
+      case Operation.DeleteAll(Selector.Prefix(String prefix)) -> prefix;
+      case Operation.DeleteAll _, Operation.Get _, Operation.ListFacts _ -> "";
+    };
   }
 }

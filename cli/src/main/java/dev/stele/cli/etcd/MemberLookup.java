@@ -121,19 +121,24 @@ final class MemberLookup {
         flags.choice("initial-cluster-state", "new", "existing").equals("existing")
             ? join()
             : ask(all.size() == 1 ? caller() : all).founding(all.size());
-    if (verdict instanceof MemberIdentity.Added added) {
-      // It can check the certificate of a peer that has moved only if it knows the new host.
-      Stream<NodeAddress> moved =
-          added.peers().stream()
-              .filter(
-                  node -> !HostNodeIds.matches(node.id(), List.of(PeerUrl.of(node, false).host())));
-      return new EtcdMember(
-          added.id(), Stream.concat(Stream.of(own.node(added.id())), moved).toList(), true);
-    }
-    if (verdict instanceof MemberIdentity.Listed listed) {
-      return new EtcdMember(listed.id(), listed.nodes(), listed.started());
-    }
-    return switch ((Unlisted) verdict) {
+    return switch (verdict) {
+      case MemberIdentity.Added added -> {
+        // It can check the certificate of a peer that has moved only if it knows the new host.
+        Stream<NodeAddress> moved =
+            added.peers().stream()
+                .filter(node ->
+                    !HostNodeIds.matches(node.id(), List.of(PeerUrl.of(node, false).host())));
+        yield new EtcdMember(
+            added.id(), Stream.concat(Stream.of(own.node(added.id())), moved).toList(), true);
+      }
+      case MemberIdentity.Listed listed ->
+          new EtcdMember(listed.id(), listed.nodes(), listed.started());
+      case Unlisted unlisted -> member(unlisted);
+    };
+  }
+
+  private EtcdMember member(Unlisted verdict) {
+    return switch (verdict) {
       case FOUNDER ->
           EtcdMember.founder(own, all, flags.get("initial-cluster-token", "etcd-cluster"));
       case SOLE_FOUNDER -> EtcdMember.founder(own, all, UUID.randomUUID().toString());

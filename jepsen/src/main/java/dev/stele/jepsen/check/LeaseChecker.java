@@ -97,12 +97,12 @@ public final class LeaseChecker implements Checker {
   }
 
   private static long token(Operation operation) {
-    if (operation.action() instanceof Action.Acquire acquire) {
-      return acquire.token();
-    }
-    return operation.action() instanceof Action.Guard guard
-        ? guard.token()
-        : ((Action.Believe) operation.action()).token();
+    return switch (operation.action()) {
+      case Action.Acquire acquire -> acquire.token();
+      case Action.Guard guard -> guard.token();
+      case Action.Believe believe -> believe.token();
+      default -> throw new IllegalArgumentException("no grant, use or belief: " + operation);
+    };
   }
 
   private static final class OneLease {

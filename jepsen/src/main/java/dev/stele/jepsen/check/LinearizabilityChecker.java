@@ -158,49 +158,40 @@ public final class LinearizabilityChecker<S> implements Checker {
 
     @Override
     public @Nullable String part(Operation operation) {
-      Action action = operation.action();
-      if (action instanceof Action.Read read) {
-        return operation.isOk() ? read.key() : null;
-      }
-      if (action instanceof Action.Write write) {
-        return write.key();
-      }
-      if (action instanceof Action.WriteIf write) {
-        return write.key();
-      }
-      if (action instanceof Action.Cas cas) {
-        return cas.key();
-      }
-      return action instanceof Action.Concat concat ? concat.key() : null;
+      return switch (operation.action()) {
+        case Action.Read read -> operation.isOk() ? read.key() : null;
+        case Action.Write write -> write.key();
+        case Action.WriteIf write -> write.key();
+        case Action.Cas cas -> cas.key();
+        case Action.Concat concat -> concat.key();
+        default -> null;
+      };
     }
 
     @Override
     public @Nullable State step(State state, Operation operation) {
       Action action = operation.action();
-      if (action instanceof Action.Read read) {
-        return read(state, read, operation);
-      }
-      if (action instanceof Action.Write write) {
-        return write(state, write.value(), operation);
-      }
-      if (action instanceof Action.WriteIf write) {
-        boolean matches = state.value != null && state.mayBeOf(write.ifModified());
-        if (operation.isUnknown() || write.done()) {
-          return matches ? write(state, write.value(), operation) : null;
+      return switch (action) {
+        case Action.Read read -> read(state, read, operation);
+        case Action.Write write -> write(state, write.value(), operation);
+        case Action.WriteIf write -> {
+          boolean matches = state.value != null && state.mayBeOf(write.ifModified());
+          if (operation.isUnknown() || write.done()) {
+            yield matches ? write(state, write.value(), operation) : null;
+          }
+          yield matches && state.exact ? null : state;
         }
-        return matches && state.exact ? null : state;
-      }
-      if (action instanceof Action.Cas cas) {
-        boolean matches = Objects.equals(state.value, cas.expected());
-        if (operation.isUnknown() || cas.done()) {
-          return matches ? write(state, cas.value(), operation) : null;
+        case Action.Cas cas -> {
+          boolean matches = Objects.equals(state.value, cas.expected());
+          if (operation.isUnknown() || cas.done()) {
+            yield matches ? write(state, cas.value(), operation) : null;
+          }
+          yield matches ? null : state;
         }
-        return matches ? null : state;
-      }
-      if (action instanceof Action.Concat concat) {
-        return write(state, Objects.requireNonNullElse(state.value, "") + concat.text(), operation);
-      }
-      throw new IllegalArgumentException("no operation of a register: " + action);
+        case Action.Concat concat ->
+            write(state, Objects.requireNonNullElse(state.value, "") + concat.text(), operation);
+        default -> throw new IllegalArgumentException("no operation of a register: " + action);
+      };
     }
 
     private static @Nullable State read(State state, Action.Read read, Operation operation) {

@@ -144,23 +144,27 @@ public record ListAppendChecker(String name, boolean realTime) implements Checke
       Map<String, List<Long>> known = new HashMap<>();
       Map<String, List<Long>> appended = new HashMap<>();
       for (Action.Step step : steps(reader)) {
-        if (step instanceof Action.Append append) {
-          Map<String, List<Long>> grows = known.containsKey(step.key()) ? known : appended;
-          grows.computeIfAbsent(step.key(), key -> new ArrayList<>()).add(append.element());
-        } else if (step instanceof Action.ReadList read) {
-          List<Long> seen = read.elements();
-          List<Long> own = appended.getOrDefault(read.key(), List.of());
-          List<Long> expected = known.get(read.key());
-          int others = seen.size() - own.size();
-          if (expected == null && others >= 0 && seen.subList(others, seen.size()).equals(own)) {
-            views.add(new View(number, read.key(), seen.subList(0, others)));
-          } else if (expected == null || !expected.equals(seen)) {
-            findings.add(
-                "internal",
-                "a transaction does not see in %s what it saw or did before".formatted(read.key()),
-                reader);
+        switch (step) {
+          case Action.Append append -> {
+            Map<String, List<Long>> grows = known.containsKey(step.key()) ? known : appended;
+            grows.computeIfAbsent(step.key(), key -> new ArrayList<>()).add(append.element());
           }
-          known.put(read.key(), new ArrayList<>(seen));
+          case Action.ReadList read -> {
+            List<Long> seen = read.elements();
+            List<Long> own = appended.getOrDefault(read.key(), List.of());
+            List<Long> expected = known.get(read.key());
+            int others = seen.size() - own.size();
+            if (expected == null && others >= 0 && seen.subList(others, seen.size()).equals(own)) {
+              views.add(new View(number, read.key(), seen.subList(0, others)));
+            } else if (expected == null || !expected.equals(seen)) {
+              findings.add(
+                  "internal",
+                  "a transaction does not see in %s what it saw or did before"
+                      .formatted(read.key()),
+                  reader);
+            }
+            known.put(read.key(), new ArrayList<>(seen));
+          }
         }
       }
     }

@@ -87,13 +87,12 @@ public final class RightsChecker implements Checker {
 
   /** The caller whose keys an operation accesses; empty for other operations. */
   private static String caller(Action action) {
-    if (action instanceof Action.Write write) {
-      return owner(write.key());
-    }
-    if (action instanceof Action.Read read) {
-      return owner(read.key());
-    }
-    return action instanceof Action.ReadLocal read ? owner(read.key()) : "";
+    return switch (action) {
+      case Action.Write write -> owner(write.key());
+      case Action.Read read -> owner(read.key());
+      case Action.ReadLocal read -> owner(read.key());
+      default -> "";
+    };
   }
 
   private static String owner(String key) {

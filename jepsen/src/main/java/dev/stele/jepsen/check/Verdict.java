@@ -127,14 +127,14 @@ public sealed interface Verdict {
       List<String> unknown = new ArrayList<>();
       long total = 0;
       for (Map.Entry<String, Verdict> entry : verdicts.entrySet()) {
-        if (entry.getValue() instanceof Verdict.Anomalies anomalies) {
-          first.addAll(anomalies.first());
-          notes.addAll(anomalies.notes());
-          total += anomalies.total();
-        } else if (entry.getValue() instanceof Verdict.Valid valid) {
-          notes.addAll(valid.notes());
-        } else if (entry.getValue() instanceof Verdict.Unknown reason) {
-          unknown.add(entry.getKey() + ": " + reason.reason());
+        switch (entry.getValue()) {
+          case Verdict.Anomalies anomalies -> {
+            first.addAll(anomalies.first());
+            notes.addAll(anomalies.notes());
+            total += anomalies.total();
+          }
+          case Verdict.Valid valid -> notes.addAll(valid.notes());
+          case Verdict.Unknown(String reason) -> unknown.add(entry.getKey() + ": " + reason);
         }
       }
       if (total > 0) {

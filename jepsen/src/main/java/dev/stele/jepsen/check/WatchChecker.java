@@ -69,16 +69,13 @@ public final class WatchChecker implements Checker {
   }
 
   private static @Nullable String watch(Action action) {
-    if (action instanceof Action.StartWatch start) {
-      return start.watch();
-    }
-    if (action instanceof Action.StopWatch stop) {
-      return stop.watch();
-    }
-    if (action instanceof Action.Deliver deliver) {
-      return deliver.watch();
-    }
-    return action instanceof Action.Progress progress ? progress.watch() : null;
+    return switch (action) {
+      case Action.StartWatch start -> start.watch();
+      case Action.StopWatch stop -> stop.watch();
+      case Action.Deliver deliver -> deliver.watch();
+      case Action.Progress progress -> progress.watch();
+      default -> null;
+    };
   }
 
   /** Checks one watch, event by event. */
@@ -338,13 +335,12 @@ public final class WatchChecker implements Checker {
     }
 
     private static @Nullable Given write(Action action) {
-      if (action instanceof Action.Write write) {
-        return new Given(write.key(), write.value());
-      }
-      if (action instanceof Action.WriteIf write) {
-        return new Given(write.key(), write.value());
-      }
-      return action instanceof Action.Cas cas ? new Given(cas.key(), cas.value()) : null;
+      return switch (action) {
+        case Action.Write write -> new Given(write.key(), write.value());
+        case Action.WriteIf write -> new Given(write.key(), write.value());
+        case Action.Cas cas -> new Given(cas.key(), cas.value());
+        default -> null;
+      };
     }
   }
 }

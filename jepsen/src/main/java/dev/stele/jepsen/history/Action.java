@@ -352,100 +352,83 @@ public sealed interface Action {
     }
 
     private static @Nullable String registers(Action action, boolean ok) {
-      if (action instanceof Action.Read read) {
-        String modified = read.modified() == 0 ? "" : " of revision " + read.modified();
-        return "read" + of(read.key()) + (ok ? ": " + value(read.value()) + modified : "");
-      }
-      if (action instanceof Action.Write write) {
-        return "write" + of(write.key()) + " " + value(write.value());
-      }
-      if (action instanceof Action.WriteIf write) {
-        return String.format(
-            Locale.ROOT,
-            "write%s %s if it is of revision %d%s",
-            of(write.key()),
-            value(write.value()),
-            write.ifModified(),
-            done(ok, write.done()));
-      }
-      if (action instanceof Action.Cas cas) {
-        return "cas%s from %s to %s%s"
-            .formatted(
-                of(cas.key()), value(cas.expected()), value(cas.value()), done(ok, cas.done()));
-      }
-      return action instanceof Action.Concat concat
-          ? "append" + of(concat.key()) + " " + value(concat.text())
-          : null;
+      return switch (action) {
+        case Action.Read read -> {
+          String modified = read.modified() == 0 ? "" : " of revision " + read.modified();
+          yield "read" + of(read.key()) + (ok ? ": " + value(read.value()) + modified : "");
+        }
+        case Action.Write write -> "write" + of(write.key()) + " " + value(write.value());
+        case Action.WriteIf write ->
+            String.format(
+                Locale.ROOT,
+                "write%s %s if it is of revision %d%s",
+                of(write.key()),
+                value(write.value()),
+                write.ifModified(),
+                done(ok, write.done()));
+        case Action.Cas cas ->
+            "cas%s from %s to %s%s"
+                .formatted(
+                    of(cas.key()), value(cas.expected()), value(cas.value()), done(ok, cas.done()));
+        case Action.Concat concat -> "append" + of(concat.key()) + " " + value(concat.text());
+        default -> null;
+      };
     }
 
     private static @Nullable String lists(Action action, boolean ok) {
-      if (action instanceof Action.Txn txn) {
-        return txn.steps().stream().map(step -> step(step, ok)).collect(Collectors.joining(", "));
-      }
-      if (action instanceof Action.Add add) {
-        return "add " + add.element() + " to " + add.set();
-      }
-      if (action instanceof Action.ReadSet read) {
-        return "read " + read.set() + (ok ? ": " + read.elements().size() + " elements" : "");
-      }
-      if (action instanceof Action.Increase increase) {
-        return "increase " + increase.counter() + " by " + increase.by();
-      }
-      return action instanceof Action.ReadCounter read
-          ? "read " + read.counter() + (ok ? ": " + read.value() : "")
-          : null;
+      return switch (action) {
+        case Action.Txn txn ->
+            txn.steps().stream().map(step -> step(step, ok)).collect(Collectors.joining(", "));
+        case Action.Add add -> "add " + add.element() + " to " + add.set();
+        case Action.ReadSet read ->
+            "read " + read.set() + (ok ? ": " + read.elements().size() + " elements" : "");
+        case Action.Increase increase -> "increase " + increase.counter() + " by " + increase.by();
+        case Action.ReadCounter read -> "read " + read.counter() + (ok ? ": " + read.value() : "");
+        default -> null;
+      };
     }
 
     private static String step(Action.Step step, boolean ok) {
-      if (step instanceof Action.ReadList read) {
-        return "read " + read.key() + (ok ? ": " + cut(read.elements().toString()) : "");
-      }
-      return "append " + ((Action.Append) step).element() + " to " + step.key();
+      return switch (step) {
+        case Action.ReadList read ->
+            "read " + read.key() + (ok ? ": " + cut(read.elements().toString()) : "");
+        case Action.Append append -> "append " + append.element() + " to " + append.key();
+      };
     }
 
     private static @Nullable String streams(Action action) {
-      if (action instanceof Action.StartWatch start) {
-        return "watch " + start.watch() + " begins at revision " + start.from();
-      }
-      if (action instanceof Action.StopWatch stop) {
-        return "watch " + stop.watch() + " is closed";
-      }
-      if (action instanceof Action.Deliver deliver) {
-        return String.format(
-            Locale.ROOT,
-            "watch %s delivers revision %d: %s",
-            deliver.watch(),
-            deliver.revision(),
-            changes(deliver.changes()));
-      }
-      if (action instanceof Action.Progress progress) {
-        return "watch " + progress.watch() + " marks revision " + progress.revision();
-      }
-      return action instanceof Action.Commit commit
-          ? "revision " + commit.revision() + " is " + changes(commit.changes())
-          : null;
+      return switch (action) {
+        case Action.StartWatch start ->
+            "watch " + start.watch() + " begins at revision " + start.from();
+        case Action.StopWatch stop -> "watch " + stop.watch() + " is closed";
+        case Action.Deliver deliver ->
+            String.format(
+                Locale.ROOT,
+                "watch %s delivers revision %d: %s",
+                deliver.watch(),
+                deliver.revision(),
+                changes(deliver.changes()));
+        case Action.Progress progress ->
+            "watch " + progress.watch() + " marks revision " + progress.revision();
+        case Action.Commit commit ->
+            "revision " + commit.revision() + " is " + changes(commit.changes());
+        default -> null;
+      };
     }
 
     private static String others(Action action) {
-      if (action instanceof Action.Acquire acquire) {
-        return "acquire" + of(acquire.lease()) + under(acquire.token());
-      }
-      if (action instanceof Action.Renew renew) {
-        return "renew" + of(renew.lease()) + under(renew.token());
-      }
-      if (action instanceof Action.Release release) {
-        return "release" + of(release.lease()) + under(release.token());
-      }
-      if (action instanceof Action.Guard guard) {
-        return "use" + of(guard.resource()) + under(guard.token());
-      }
-      if (action instanceof Action.Permit permit) {
-        return (permit.allowed() ? "give " : "take ") + permit.caller() + " its rights";
-      }
-      if (action instanceof Action.ReadLocal read) {
-        return "read" + of(read.key()) + " locally, modified at revision " + read.modified();
-      }
-      return action instanceof Action.Fault fault ? "fault " + fault.name() : action.toString();
+      return switch (action) {
+        case Action.Acquire acquire -> "acquire" + of(acquire.lease()) + under(acquire.token());
+        case Action.Renew renew -> "renew" + of(renew.lease()) + under(renew.token());
+        case Action.Release release -> "release" + of(release.lease()) + under(release.token());
+        case Action.Guard guard -> "use" + of(guard.resource()) + under(guard.token());
+        case Action.Permit permit ->
+            (permit.allowed() ? "give " : "take ") + permit.caller() + " its rights";
+        case Action.ReadLocal read ->
+            "read" + of(read.key()) + " locally, modified at revision " + read.modified();
+        case Action.Fault fault -> "fault " + fault.name();
+        default -> action.toString();
+      };
     }
 
     private static String of(String key) {

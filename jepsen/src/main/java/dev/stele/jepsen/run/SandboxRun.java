@@ -278,15 +278,17 @@ public final class SandboxRun {
       List<String> notes = new ArrayList<>();
       CellResult.Verdict verdict = CellResult.Verdict.VALID;
       Verdict overall = result.overall();
-      if (overall instanceof Verdict.Anomalies found) {
-        found.first().stream().map(Anomaly::text).forEach(anomalies::add);
-        total += found.total();
-        notes.addAll(found.notes());
-      } else if (overall instanceof Verdict.Unknown unknown) {
-        verdict = CellResult.Verdict.UNKNOWN;
-        notes.add(unknown.reason());
-      } else if (overall instanceof Verdict.Valid valid) {
-        notes.addAll(valid.notes());
+      switch (overall) {
+        case Verdict.Anomalies found -> {
+          found.first().stream().map(Anomaly::text).forEach(anomalies::add);
+          total += found.total();
+          notes.addAll(found.notes());
+        }
+        case Verdict.Unknown unknown -> {
+          verdict = CellResult.Verdict.UNKNOWN;
+          notes.add(unknown.reason());
+        }
+        case Verdict.Valid valid -> notes.addAll(valid.notes());
       }
       return new WorkloadResult(
           workload,

@@ -135,14 +135,14 @@ final class EtcdStore implements Store {
   }
 
   private static Compare compare(Condition condition) {
-    if (condition instanceof Modified modified) {
-      return equal(modified.key(), CompareTarget.MOD).setModRevision(modified.revision()).build();
-    }
-    HasValue has = (HasValue) condition;
-    String value = has.value();
-    return value == null
-        ? createdAt(has.key(), 0)
-        : equal(has.key(), CompareTarget.VALUE).setValue(bytes(value)).build();
+    return switch (condition) {
+      case Modified(String key, long revision) ->
+          equal(key, CompareTarget.MOD).setModRevision(revision).build();
+      case HasValue(String key, String value) ->
+          value == null
+              ? createdAt(key, 0)
+              : equal(key, CompareTarget.VALUE).setValue(bytes(value)).build();
+    };
   }
 
   private static Compare createdAt(String key, long revision) {

@@ -143,14 +143,14 @@ final class SteleStore implements Store {
   }
 
   private Compare compare(Condition condition) {
-    if (condition instanceof Modified modified) {
-      return Compare.modRevision(fact(modified.key()), Relation.EQUAL, modified.revision());
-    }
-    HasValue has = (HasValue) condition;
-    String value = has.value();
-    return value == null
-        ? Compare.absent(fact(has.key()))
-        : Compare.body(fact(has.key()), Relation.EQUAL, KeySpace.bytes(value));
+    return switch (condition) {
+      case Modified(String key, long revision) ->
+          Compare.modRevision(fact(key), Relation.EQUAL, revision);
+      case HasValue(String key, String value) ->
+          value == null
+              ? Compare.absent(fact(key))
+              : Compare.body(fact(key), Relation.EQUAL, KeySpace.bytes(value));
+    };
   }
 
   @Override

@@ -135,16 +135,17 @@ public final class ClaimPoolCommand extends StoreCommand {
   }
 
   private static void range(Pool.Range range, ObjectNode node) {
-    if (range instanceof Pool.Numbers numbers) {
-      ObjectNode object = node.putObject("numbers");
-      object.set("first", Json.unsigned(numbers.first()));
-      object.set("last", Json.unsigned(numbers.last()));
-    } else if (range instanceof Pool.Addresses addresses) {
-      node.putObject("addresses").put("first", addresses.first()).put("last", addresses.last());
-    } else if (range instanceof Pool.Subnets subnets) {
-      node.putObject("subnets")
-          .put("network", subnets.network())
-          .put("prefixLength", subnets.prefixLength());
+    switch (range) {
+      case Pool.Numbers numbers -> {
+        ObjectNode object = node.putObject("numbers");
+        object.set("first", Json.unsigned(numbers.first()));
+        object.set("last", Json.unsigned(numbers.last()));
+      }
+      case Pool.Addresses(String first, String last) ->
+          node.putObject("addresses").put("first", first).put("last", last);
+      case Pool.Subnets(String network, int prefixLength) ->
+          node.putObject("subnets").put("network", network).put("prefixLength", prefixLength);
+      case Pool.Listed _ -> {}
     }
   }
 
@@ -153,18 +154,14 @@ public final class ClaimPoolCommand extends StoreCommand {
   }
 
   private static String text(Pool.Range range) {
-    if (range instanceof Pool.Numbers numbers) {
-      return Long.toUnsignedString(numbers.first())
-          + " to "
-          + Long.toUnsignedString(numbers.last());
-    }
-    if (range instanceof Pool.Addresses addresses) {
-      return addresses.first() + " to " + addresses.last();
-    }
-    if (range instanceof Pool.Subnets subnets) {
-      return "networks of /" + subnets.prefixLength() + " in " + subnets.network();
-    }
-    return "listed individually";
+    return switch (range) {
+      case Pool.Numbers(long first, long last) ->
+          Long.toUnsignedString(first) + " to " + Long.toUnsignedString(last);
+      case Pool.Addresses(String first, String last) -> first + " to " + last;
+      case Pool.Subnets(String network, int prefixLength) ->
+          "networks of /" + prefixLength + " in " + network;
+      case Pool.Listed _ -> "listed individually";
+    };
   }
 
   /** Mutually exclusive options that define a pool's items without listing them. */

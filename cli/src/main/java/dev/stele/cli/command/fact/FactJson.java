@@ -102,17 +102,17 @@ public final class FactJson {
 
   private ObjectNode step(OperationResult result, boolean withBodies) {
     ObjectNode step = Json.object();
-    if (result instanceof OperationResult.Put) {
-      step.putObject("put");
-    } else if (result instanceof OperationResult.Delete delete) {
-      step.putObject("delete").put("deleted", delete.count());
-    } else if (result instanceof OperationResult.Get get) {
-      step.putObject("get").set("fact", get.fact().map(this::fact).orElse(null));
-    } else if (result instanceof OperationResult.Listed listed) {
-      ObjectNode list = step.putObject("list");
-      ArrayNode facts = list.putArray("facts");
-      listed.facts().forEach(fact -> facts.add(fact(fact, withBodies)));
-      list.put("more", listed.more());
+    switch (result) {
+      case OperationResult.Put _ -> step.putObject("put");
+      case OperationResult.Delete delete -> step.putObject("delete").put("deleted", delete.count());
+      case OperationResult.Get get ->
+          step.putObject("get").set("fact", get.fact().map(this::fact).orElse(null));
+      case OperationResult.Listed listed -> {
+        ObjectNode list = step.putObject("list");
+        ArrayNode facts = list.putArray("facts");
+        listed.facts().forEach(fact -> facts.add(fact(fact, withBodies)));
+        list.put("more", listed.more());
+      }
     }
     return step;
   }

@@ -26,32 +26,24 @@ abstract class MemberReportingCommand extends StoreCommand {
     MemberReport report = report(life);
     ReportOutcome outcome = await(client.members().report(List.of(report))).get(0);
     ObjectNode document = Json.object().put("name", life.name());
-    if (outcome instanceof ReportOutcome.Written written) {
-      document.put("outcome", "WRITTEN").put("revision", written.revision());
-      return show(document, "revision " + written.revision());
-    }
-    if (outcome instanceof ReportOutcome.Unchanged) {
-      return show(
-          document.put("outcome", "UNCHANGED"),
-          "unchanged: the change is below the reporting threshold");
-    }
-    throw failure(outcome);
-  }
-
-  private static RuntimeException failure(ReportOutcome outcome) {
-    if (outcome instanceof ReportOutcome.Deferred deferred) {
-      String after = Durations.show(deferred.after());
-      return new CliException(
-          Reason.OVER_BUDGET, "the report was rate limited: retry after " + after, null);
-    }
-    if (outcome instanceof ReportOutcome.Lost lost) {
-      return new CliException(Reason.FENCED, lost.message(), null);
-    }
-    if (outcome instanceof ReportOutcome.Refused refused) {
-      return new CliException(Reason.INVALID_FIELD, refused.message(), null);
-    }
-    String message =
-        outcome instanceof ReportOutcome.Unknown unknown ? unknown.message() : outcome.toString();
-    return new OutcomeUnknownException(message, null);
+    return switch (outcome) {
+      case ReportOutcome.Written(long revision) ->
+          show(
+              document.put("outcome", "WRITTEN").put("revision", revision), "revision " + revision);
+      case ReportOutcome.Unchanged _ ->
+          show(
+              document.put("outcome", "UNCHANGED"),
+              "unchanged: the change is below the reporting threshold");
+      case ReportOutcome.Deferred deferred -> {
+        String after = Durations.show(deferred.after());
+        throw new CliException(
+            Reason.OVER_BUDGET, "the report was rate limited: retry after " + after, null);
+      }
+      case ReportOutcome.Lost lost -> throw new CliException(Reason.FENCED, lost.message(), null);
+      case ReportOutcome.Refused refused ->
+          throw new CliException(Reason.INVALID_FIELD, refused.message(), null);
+      case ReportOutcome.Unknown unknown ->
+          throw new OutcomeUnknownException(unknown.message(), null);
+    };
   }
 }

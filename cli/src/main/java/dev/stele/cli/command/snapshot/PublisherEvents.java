@@ -75,21 +75,20 @@ final class PublisherEvents implements Consumer<PublisherEvent> {
   }
 
   private String text(PublisherEvent event) {
-    if (event instanceof Published published) {
-      return String.format(
-          Locale.ROOT,
-          "published revision %d, %,d facts, %,d bytes: %s",
-          published.snapshot().revision(),
-          published.summary().facts(),
-          published.summary().bytes(),
-          published.snapshot().name());
-    }
-    if (event instanceof Pruned pruned) {
-      return "deleted " + names(pruned.snapshots());
-    }
-    return event instanceof StandingBy
-        ? "standing by: another publisher holds lease/" + lease
-        : "publishing under lease/" + lease;
+    return switch (event) {
+      case Published published ->
+          String.format(
+              Locale.ROOT,
+              "published revision %d, %,d facts, %,d bytes: %s",
+              published.snapshot().revision(),
+              published.summary().facts(),
+              published.summary().bytes(),
+              published.snapshot().name());
+      case Pruned pruned -> "deleted " + names(pruned.snapshots());
+      case StandingBy _ -> "standing by: another publisher holds lease/" + lease;
+      case TookOver _ -> "publishing under lease/" + lease;
+      case Failed _ -> throw new IllegalArgumentException("a failure goes to standard error");
+    };
   }
 
   /** There may be thousands after a long time, so the first and the last are enough. */
@@ -106,19 +105,22 @@ final class PublisherEvents implements Consumer<PublisherEvent> {
   }
 
   private ObjectNode json(PublisherEvent event) {
-    if (event instanceof Published published) {
-      ObjectNode line = Json.object().put("event", "PUBLISHED");
-      line.setAll(json(published.snapshot()));
-      return line.put("facts", published.summary().facts())
-          .put("bytes", published.summary().bytes())
-          .put("sha256", published.summary().sha256());
-    }
-    if (event instanceof Pruned pruned) {
-      ObjectNode line = Json.object().put("event", "DELETED");
-      pruned.snapshots().forEach(one -> line.withArray("names").add(one.name()));
-      return line;
-    }
-    String what = event instanceof TookOver ? "TOOK_OVER" : "STANDING_BY";
-    return Json.object().put("event", what).put("lease", lease);
+    return switch (event) {
+      case Published published -> {
+        ObjectNode line = Json.object().put("event", "PUBLISHED");
+        line.setAll(json(published.snapshot()));
+        yield line.put("facts", published.summary().facts())
+            .put("bytes", published.summary().bytes())
+            .put("sha256", published.summary().sha256());
+      }
+      case Pruned pruned -> {
+        ObjectNode line = Json.object().put("event", "DELETED");
+        pruned.snapshots().forEach(one -> line.withArray("names").add(one.name()));
+        yield line;
+      }
+      case TookOver _ -> Json.object().put("event", "TOOK_OVER").put("lease", lease);
+      case StandingBy _ -> Json.object().put("event", "STANDING_BY").put("lease", lease);
+      case Failed _ -> throw new IllegalArgumentException("a failure goes to standard error");
+    };
   }
 }
