@@ -28,7 +28,8 @@ import picocli.CommandLine.Help.Ansi;
 public final class PackageFiles {
   private static final Pattern LICENSE =
       Pattern.compile(
-          "(META-INF/(resources/.+/)?)?(LICEN[SC]E|NOTICE|COPYING)[^/]*", Pattern.CASE_INSENSITIVE);
+          "(META-INF/(resources/.+/)?)?([\\w-]+-)?(LICEN[SC]E|NOTICE|COPYING)[^/]*",
+          Pattern.CASE_INSENSITIVE);
 
   /** The public protocol, and its one import that protoc does not bring. */
   private static final Pattern PROTOCOL =
