@@ -150,14 +150,14 @@ public final class MemberReports {
   }
 
   private ReportOutcome outcome(String member, Proposal proposal) {
-    if (proposal instanceof Proposal.Decided decided) {
-      return outcome(decided.result());
-    }
-    if (proposal instanceof Proposal.Unknown unknown) {
-      return new ReportOutcome.Unknown(unknown.message());
-    }
-    budget.get().giveBack(member);
-    return new ReportOutcome.NotProposed((Proposal.NotProposed) proposal);
+    return switch (proposal) {
+      case Proposal.Decided decided -> outcome(decided.result());
+      case Proposal.Unknown unknown -> new ReportOutcome.Unknown(unknown.message());
+      case Proposal.NotProposed notProposed -> {
+        budget.get().giveBack(member);
+        yield new ReportOutcome.NotProposed(notProposed);
+      }
+    };
   }
 
   private static ReportOutcome outcome(Result result) {
@@ -362,18 +362,15 @@ public final class MemberReports {
     }
 
     private Counter counter(ReportOutcome outcome) {
-      if (outcome instanceof ReportOutcome.Unchanged) {
-        return unchanged;
-      } else if (outcome instanceof ReportOutcome.Written) {
-        return written;
-      } else if (outcome instanceof ReportOutcome.Deferred) {
-        return deferred;
-      } else if (outcome instanceof ReportOutcome.Lost) {
-        return lost;
-      } else if (outcome instanceof ReportOutcome.Unknown) {
-        return unknown;
-      }
-      return outcome instanceof ReportOutcome.Refused ? refused : notProposed;
+      return switch (outcome) {
+        case ReportOutcome.Unchanged _ -> unchanged;
+        case ReportOutcome.Written _ -> written;
+        case ReportOutcome.Deferred _ -> deferred;
+        case ReportOutcome.Lost _ -> lost;
+        case ReportOutcome.Unknown _ -> unknown;
+        case ReportOutcome.Refused _ -> refused;
+        case ReportOutcome.NotProposed _ -> notProposed;
+      };
     }
   }
 }

@@ -117,17 +117,18 @@ final class MemberTerm {
 
   private CompletableFuture<Boolean> isAccepted(ReportOutcome outcome) {
     CompletableFuture<Boolean> accepted = new ClientFuture<>();
-    if (outcome instanceof ReportOutcome.Deferred deferred) {
-      time.schedule(ApplicationCode.nanos(deferred.after()), () -> accepted.complete(false));
-    } else if (outcome instanceof ReportOutcome.Unknown unknown) {
-      throw new OutcomeUnknownException(unknown.message(), null);
-    } else if (outcome instanceof ReportOutcome.Lost) {
-      lease.stopRenewing();
-      accepted.complete(false);
-    } else if (outcome instanceof ReportOutcome.Refused refused) {
-      throw new InvalidRequestException(Reason.INVALID_FIELD, refused.message(), null, null);
-    } else {
-      accepted.complete(true);
+    switch (outcome) {
+      case ReportOutcome.Written _, ReportOutcome.Unchanged _ -> accepted.complete(true);
+      case ReportOutcome.Deferred deferred ->
+          time.schedule(ApplicationCode.nanos(deferred.after()), () -> accepted.complete(false));
+      case ReportOutcome.Unknown unknown ->
+          throw new OutcomeUnknownException(unknown.message(), null);
+      case ReportOutcome.Lost _ -> {
+        lease.stopRenewing();
+        accepted.complete(false);
+      }
+      case ReportOutcome.Refused refused ->
+          throw new InvalidRequestException(Reason.INVALID_FIELD, refused.message(), null, null);
     }
     return accepted;
   }

@@ -23,12 +23,11 @@ public abstract class WriteObserver {
   protected void deleting(Selector keys) {}
 
   final void committing(Operation step) {
-    if (step instanceof Operation.Put put) {
-      putting(put.key().text(), put.body());
-    } else if (step instanceof Operation.Delete delete) {
-      deleting(delete.key().text());
-    } else if (step instanceof Operation.DeleteAll all) {
-      deleting(all.selector());
+    switch (step) {
+      case Operation.Put put -> putting(put.key().text(), put.body());
+      case Operation.Delete delete -> deleting(delete.key().text());
+      case Operation.DeleteAll all -> deleting(all.selector());
+      case Operation.Get _, Operation.ListFacts _ -> {}
     }
   }
 

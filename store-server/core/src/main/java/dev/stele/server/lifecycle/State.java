@@ -123,9 +123,13 @@ public sealed interface State {
     }
 
     private static String describe(SurveyAnswer answer) {
-      return answer instanceof SurveyAnswer.Refuses refuses
-          ? " refuses: " + refuses.why()
-          : " does not respond: " + ((SurveyAnswer.Silent) answer).why();
+      return switch (answer) {
+        case SurveyAnswer.Refuses(String why) -> " refuses: " + why;
+        case SurveyAnswer.Silent(String why) -> " does not respond: " + why;
+        case SurveyAnswer.Empty _, SurveyAnswer.HasData _ ->
+            throw new IllegalArgumentException(
+                "a peer that has answered is not missing: " + answer);
+      };
     }
 
     /** Not at once: the last founder of every new cluster finds that it exists. */

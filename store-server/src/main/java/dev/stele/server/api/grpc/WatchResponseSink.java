@@ -133,24 +133,27 @@ final class WatchResponseSink implements WatchSink {
 
   private static WatchResponse response(long watchId, WatchMessage message) {
     WatchResponse.Builder response = WatchResponse.newBuilder().setWatchId(watchId);
-    if (message instanceof WatchMessage.Created created) {
-      response.setCreated(
-          WatchCreated.newBuilder()
-              .setNextRevision(created.nextRevision())
-              .setNarrowed(created.narrowed()));
-    } else if (message instanceof WatchMessage.Initial page) {
-      response.setInitial(initial(page));
-    } else if (message instanceof WatchMessage.Progress progress) {
-      response.setProgress(
-          WatchProgress.newBuilder()
-              .setRevision(progress.revision())
-              .setLeaderKnown(progress.leaderKnown()));
-    } else if (message instanceof WatchMessage.Refused refused) {
-      response.setRefused(WatchRefused.newBuilder().setProblem(problem(refused.problem())));
-    } else if (message instanceof WatchMessage.Ended ended) {
-      WatchEnded.Builder end = WatchEnded.newBuilder();
-      ended.problem().ifPresent(why -> end.setProblem(problem(why)));
-      response.setEnded(end);
+    switch (message) {
+      case WatchMessage.Created created ->
+          response.setCreated(
+              WatchCreated.newBuilder()
+                  .setNextRevision(created.nextRevision())
+                  .setNarrowed(created.narrowed()));
+      case WatchMessage.Initial page -> response.setInitial(initial(page));
+      case WatchMessage.Progress progress ->
+          response.setProgress(
+              WatchProgress.newBuilder()
+                  .setRevision(progress.revision())
+                  .setLeaderKnown(progress.leaderKnown()));
+      case WatchMessage.Refused refused ->
+          response.setRefused(WatchRefused.newBuilder().setProblem(problem(refused.problem())));
+      case WatchMessage.Ended ended -> {
+        WatchEnded.Builder end = WatchEnded.newBuilder();
+        ended.problem().ifPresent(why -> end.setProblem(problem(why)));
+        response.setEnded(end);
+      }
+      // Events go through sendToAll, and only etcd's watches receive a Large.
+      case WatchMessage.Events _, WatchMessage.Large _ -> {}
     }
     return response.build();
   }

@@ -119,12 +119,15 @@ public final class Authentication {
 
   private static CompletableFuture<Optional<Failure>> identifyByToken(
       InboundCall call, Check token) {
-    if (token instanceof TokenCallers.Refused refused) {
-      return refuse(refused.failure());
-    }
-    call.token = token;
-    if (token instanceof TokenCallers.Known known) {
-      call.source(new Source(Optional.empty(), false, call.source().origin(), known.caller()));
+    switch (token) {
+      case TokenCallers.Refused refused -> {
+        return refuse(refused.failure());
+      }
+      case TokenCallers.Known known -> {
+        call.token = token;
+        call.source(new Source(Optional.empty(), false, call.source().origin(), known.caller()));
+      }
+      case TokenCallers.Ignored _ -> call.token = token;
     }
     return PASSED;
   }

@@ -174,14 +174,15 @@ public final class Revocations {
         return new Checked(revision, Optional.of(denied), 0);
       }
       if (token instanceof Known known) {
-        Check again = tokens.again(known, now.permissions(), connection.address());
-        if (again instanceof Refused refused) {
-          return new Checked(revision, Optional.of(refused.failure()), 0);
-        }
-        Known still = (Known) again;
-        // With different groups it is a different caller, which has to open a new stream.
-        long expires = still.caller().equals(caller) ? still.expiresAtMillis() : 0;
-        return new Checked(revision, Optional.empty(), expires);
+        return switch (tokens.again(known, now.permissions(), connection.address())) {
+          case Refused refused -> new Checked(revision, Optional.of(refused.failure()), 0);
+          case Known still -> {
+            // With different groups it is a different caller, which has to open a new stream.
+            long expires = still.caller().equals(caller) ? still.expiresAtMillis() : 0;
+            yield new Checked(revision, Optional.empty(), expires);
+          }
+          case Ignored _ -> throw new IllegalStateException("a known token is never ignored");
+        };
       }
       // A token that was ignored may identify a caller by now.
       boolean reopens = token instanceof Ignored ignored && ignored.authRevision() != revision;
