@@ -73,8 +73,9 @@ node:
   # STELE_NODE_STOP_TIMEOUT: a duration from 0s to 10m
   stop-timeout: 10s
 
-  # The highest feature level that the node supports, to emulate an older release in an upgrade
-  # rehearsal. 0: no limit.
+  # Keeps the cluster from raising its feature level above this one, so that you can still roll back
+  # an upgrade. One node is enough. A node does not start if the cluster is already above it. 0: no
+  # limit.
   # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 8
   max-feature-level: 0
 

@@ -246,6 +246,16 @@ groups:
           description: The other nodes are not affected. The leader's log and 'stele cluster status' show the new node and the cause.
           runbook: docs/operations/change-the-cluster.md#when-a-change-cannot-finish
 
+      - alert: SteleFeatureLevel
+        expr: max(stele_alarm{alarm="FEATURE_LEVEL"}) == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The cluster stays below the highest feature level, and keeps older rules
+          description: Some security fixes need the highest level. 'stele cluster status' shows what holds the level back.
+          runbook: docs/operations/upgrade.md#the-level-does-not-rise
+
       - alert: SteleAnonymousAccess
         expr: stele_alarm{alarm="ANONYMOUS_ACCESS"} == 1
         labels:

@@ -36,6 +36,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="LOG_DAMAGED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 0x20}
+      - {series: 'stele_alarm{node="n0", alarm="FEATURE_LEVEL"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="ANONYMOUS_ACCESS"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="ETCD_QUOTA"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="DISK_LOW"}', values: 0x20}
@@ -93,6 +94,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="LOG_DAMAGED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 1x20}
+      - {series: 'stele_alarm{node="n0", alarm="FEATURE_LEVEL"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="ANONYMOUS_ACCESS"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="ETCD_QUOTA"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="DISK_LOW"}', values: 1x20}
@@ -140,6 +142,7 @@ tests:
           - {labels: '{alertname="SteleLogDamaged"}', value: 1}
           - {labels: '{alertname="SteleSecret"}', value: 1}
           - {labels: '{alertname="SteleMembership"}', value: 1}
+          - {labels: '{alertname="SteleFeatureLevel"}', value: 1}
           - {labels: '{alertname="SteleAnonymousAccess"}', value: 1}
           - {labels: '{alertname="SteleEtcdQuota"}', value: 1}
           - {labels: '{alertname="SteleDiskLow"}', value: 1}

@@ -11,7 +11,6 @@ why_not() {
   case $example in
     'stele dev'* | 'stele demo'* | 'stele rehearse'* | 'stele etcd serve'*) echo 'starts a cluster of its own' ;;
     'stele cluster '@(add|promote|remove|replace|rejoin|move|update)*) echo 'needs nodes on other hosts' ;;
-    'stele cluster level --raise') echo 'needs a cluster that was upgraded' ;;
     'stele doctor --before'*) echo 'needs a cluster that has run for the whole period' ;;
     'stele etcd import'*) echo 'needs etcd or its snapshot' ;;
     *s3://*) echo 'needs an S3 server' ;;

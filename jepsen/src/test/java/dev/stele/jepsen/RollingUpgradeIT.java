@@ -12,6 +12,7 @@ import dev.stele.jepsen.cluster.Launcher.Finished;
 import dev.stele.jepsen.cluster.Launcher.Running;
 import dev.stele.jepsen.cluster.ReleaseBuilds;
 import dev.stele.jepsen.cluster.ServerTrio;
+import dev.stele.server.core.model.Limits;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,15 +26,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 import tools.jackson.databind.JsonNode;
 
 /**
  * The rolling upgrade of the documentation, with real processes under load, each stopped as a
  * supervisor does it. No acknowledged write is lost or done twice, no client gets an error, and
- * writes never pause for longer than an election. Nodes limited to feature level 1 stand for an
- * earlier release, and real earlier releases are built from the repository's history.
+ * writes never pause for longer than an election. Each cluster begins with the latest release,
+ * which is built from the repository's history.
  */
 @Tag("integration")
 final class RollingUpgradeIT {
@@ -59,9 +58,13 @@ final class RollingUpgradeIT {
       new Launcher(Path.of("..", "stele").toAbsolutePath()).with(ENVIRONMENT);
 
   private final List<Running> nodes = new ArrayList<>();
-  private Path config = Path.of("..", "config", "server.yaml");
+  private final Path releasedScript = ReleaseBuilds.latest();
+  private final Launcher released = new Launcher(releasedScript).with(ENVIRONMENT);
 
-  /** The nodes' setting {@code tls.mode}; empty for releases that know none. */
+  /** Users keep the file that they have. */
+  private final Path config = releasedScript.resolveSibling("config/server.yaml");
+
+  /** The nodes' setting {@code tls.mode}; empty for none. */
   private String tls = "";
 
   @AfterEach
@@ -72,94 +75,68 @@ final class RollingUpgradeIT {
 
   /** The only one in the short run. Its clients run until the end, however slow the machine is. */
   @Test
-  void theLatestReleaseIsUpgradedWhileClientsRun() throws Exception {
-    Path script = ReleaseBuilds.latest();
-    Launcher released = new Launcher(script).with(ENVIRONMENT);
-    config = script.resolveSibling("config/server.yaml");
-    for (int i = 0; i < NODES; i++) {
-      nodes.add(start(released, i, 0));
-    }
-    awaitReady();
+  void theLatestReleaseIsUpgradedFromAnOldLevelAndRolledBackWhileClientsRun() throws Exception {
+    startReleased(1);
     try (UpgradeClients clients = new UpgradeClients(endpoints(), Duration.ofMinutes(1))) {
-      for (int i = 0; i < NODES; i++) {
-        clients.awaitProgress();
-        nodes.get(i).process().destroy();
-        nodes.get(i).await(MAX_WAIT);
-        nodes.set(i, start(launcher, i, 0));
-        awaitReady();
-        if (i == 0) {
-          clients.awaitProgress();
-          assertEqualHashes(released);
-        }
-      }
-      raiseToTheNewestLevel();
+      replace(clients, 0, launcher, 0);
+      replace(clients, 1, launcher, 0);
+      assertEqualHashes();
+      assertThat(level()).as("the last node holds the level back").isOne();
+      replace(clients, 2, launcher, 0);
+      awaitHighestLevel();
+      // The latest release supports that level too.
+      replace(clients, 0, released, 0);
+      clients.stopAndCheck();
+    }
+    assertEqualHashes();
+  }
+
+  @Test
+  @Tag("long")
+  void aHeldClusterIsRolledBackAndItsOlderNodesApplyTheRaise() throws Exception {
+    startReleased(1);
+    try (UpgradeClients clients = new UpgradeClients(endpoints(), Duration.ofMinutes(1))) {
+      replace(clients, 0, launcher, 1);
+      replace(clients, 0, released, 0);
+      replace(clients, 1, released, 0);
+      assertThat(level()).isOne();
+      replace(clients, 2, launcher, 0);
+      assertThat(operator("cluster", "transfer", "n2").exitCode()).isZero();
+      awaitHighestLevel();
       clients.awaitProgress();
       clients.stopAndCheck();
     }
-    assertEqualHashes(released);
-  }
-
-  private void assertEqualHashes(Launcher client) {
-    String[] hash = {"hash", "--endpoints", endpoints(), "--timeout", "60s", "-o", "json"};
-    // A node that needs more than a second counts as not responding.
-    Finished hashed =
-        await()
-            .atMost(MAX_WAIT)
-            .until(() -> client.run(MAX_WAIT, hash), it -> it.exitCode() != ExitCode.UNAVAILABLE);
-    assertThat(hashed.json().get("equal").asBoolean()).as(hashed.toString()).isTrue();
-  }
-
-  @Test
-  @Tag("long")
-  void aClusterIsUpgradedNodeByNodeUnderLoad() {
-    for (int i = 0; i < NODES; i++) {
-      nodes.add(start(launcher, i, 1));
-    }
-    upgradeUnderLoad(List.of(launcher), launcher);
-    int level = operator("cluster", "level").json().get("featureLevel").asInt();
+    Finished hashed = released.run(MAX_WAIT, "hash", "--endpoints", endpoints(), "--timeout=60s");
+    assertThat(hashed.exitCode()).as(hashed.toString()).isZero();
 
     nodes.get(2).process().destroy();
-    nodes.get(2).await(MAX_WAIT);
+    nodes.remove(2).await(MAX_WAIT);
     Finished refused = start(launcher, 2, 1).await(MAX_WAIT);
-    nodes.remove(2);
     assertThat(refused.exitCode()).isNotZero();
     assertThat(refused.output() + refused.errors())
-        .contains("feature level " + level + ",", "levels up to 1");
+        .contains("feature level " + Limits.FEATURE_LEVEL_MAX + ",", "levels up to 1");
   }
 
-  /** The names of the folders are those of the commits. */
-  static List<String> releases() {
-    String[] commits =
-        Path.of("..", "tests/src/test/released").toFile().list((all, name) -> !name.contains("."));
-    assertThat(commits).isNotEmpty();
-    return List.of(commits);
-  }
-
-  @ParameterizedTest
-  @MethodSource("releases")
-  @Tag("long")
-  void nodesOfAnEarlierReleaseAreReplacedByInstalledOnesUnderLoad(String commit)
-      throws IOException {
-    Launcher released = built(commit);
-    // Users keep the file that they have.
-    config = Path.of("..", "tests/src/test/released", commit, "server.yaml");
-    for (int i = 0; i < NODES; i++) {
-      nodes.add(start(released, i, 0));
-    }
-    upgradeUnderLoad(List.of(released, launcher), installed());
-  }
-
-  /** The steps of {@code docs/operations/security.md} for an open cluster. */
   @Test
   @Tag("long")
-  void aClusterOfTheFirstReleaseIsSecuredUnderLoad() throws IOException {
-    String commit = "4fd8819b";
-    Launcher released = built(commit);
-    config = Path.of("..", "tests/src/test/released", commit, "server.yaml");
-    for (int i = 0; i < NODES; i++) {
-      nodes.add(start(released, i, 0));
+  void nodesOfTheLatestReleaseAreReplacedByInstalledOnesUnderLoad() throws IOException {
+    Launcher installed = installed();
+    startReleased(0);
+    List<Running> loads = List.of(startLoad(released, 0, 2, LOAD), startLoad(launcher, 1, 2, LOAD));
+    for (int which = 0; which < loads.size(); which++) {
+      awaitWrites(loads.get(which), which);
     }
-    awaitReady();
+    replaceAll(installed);
+    assertThat(loads).as("the load outlasts the restarts").allMatch(it -> it.process().isAlive());
+    loads.forEach(load -> assertNothingLost(load.await(LOAD.plus(MAX_WAIT))));
+    assertEqualHashes();
+  }
+
+  /** The steps of {@code docs/operations/security.md} for an open cluster without permissions. */
+  @Test
+  @Tag("long")
+  void aClusterAtAnOldLevelIsSecuredUnderLoad() {
+    startReleased(2);
     Running old = startLoad(released, 0, 2, LOAD);
     awaitWrites(old, 0);
     makeCertificates();
@@ -250,45 +227,37 @@ final class RollingUpgradeIT {
     }
   }
 
-  /** The launcher of that commit, which has built it. */
-  private Launcher built(String commit) {
-    return ReleaseBuilds.of(commit).with(ENVIRONMENT);
-  }
-
-  /**
-   * Replaces all nodes by such of {@code next}, while the {@code clients} of these builds write.
-   */
-  private void upgradeUnderLoad(List<Launcher> clients, Launcher next) {
-    awaitReady();
-    List<Running> loads = new ArrayList<>();
-    clients.forEach(client -> loads.add(startLoad(client, loads.size(), clients.size(), LOAD)));
-    for (int which = 0; which < loads.size(); which++) {
-      awaitWrites(loads.get(which), which);
+  private void startReleased(int maxLevel) {
+    for (int i = 0; i < NODES; i++) {
+      nodes.add(start(released, i, maxLevel));
     }
-    replaceAll(next);
-    assertThat(loads).as("the load outlasts the restarts").allMatch(it -> it.process().isAlive());
-    raiseToTheNewestLevel();
-    loads.forEach(load -> assertNothingLost(load.await(LOAD.plus(MAX_WAIT))));
-    assertEqualHashes(launcher);
+    awaitReady();
   }
 
-  private void raiseToTheNewestLevel() {
-    JsonNode levels =
-        await().atMost(MAX_WAIT).until(this::raise, it -> !it.get("canBeRaised").asBoolean());
-    assertThat(levels.get("nodes").findValues("maxFeatureLevel"))
-        .as("the cluster is at the newest level, however many levels it was behind")
-        .containsOnly(levels.get("featureLevel"));
+  private void replace(UpgradeClients clients, int node, Launcher build, int maxLevel)
+      throws Exception {
+    nodes.get(node).process().destroy();
+    nodes.get(node).await(MAX_WAIT);
+    nodes.set(node, start(build, node, maxLevel));
+    awaitReady();
+    clients.awaitProgress();
   }
 
-  /** Returns the levels of all nodes afterwards. A node that is slow to respond blocks a raise. */
-  private JsonNode raise() {
-    Finished raised = operator("cluster", "level", "--raise");
-    assertThat(raised.exitCode()).as(raised.toString()).isIn(ExitCode.OK, ExitCode.REFUSED);
-    return await()
-        .atMost(MAX_WAIT)
-        .until(
-            () -> operator("cluster", "level").json(),
-            report -> report.findValues("maxFeatureLevel").stream().allMatch(it -> it.asInt() > 0));
+  private int level() {
+    return operator("cluster", "level").json().get("featureLevel").asInt();
+  }
+
+  private void awaitHighestLevel() {
+    await().atMost(MAX_WAIT).until(() -> level() == Limits.FEATURE_LEVEL_MAX);
+  }
+
+  private void assertEqualHashes() {
+    // A node that needs more than a second counts as not responding.
+    Finished hashed =
+        await()
+            .atMost(MAX_WAIT)
+            .until(() -> operator("hash"), it -> it.exitCode() != ExitCode.UNAVAILABLE);
+    assertThat(hashed.json().get("equal").asBoolean()).as(hashed.toString()).isTrue();
   }
 
   /** A load that is still starting gives up when its first request meets a node that stops. */

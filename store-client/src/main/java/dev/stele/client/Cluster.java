@@ -79,12 +79,13 @@ public interface Cluster {
   CompletableFuture<Long> compact(long revision);
 
   /**
-   * Permanently enables the next feature level. Nodes of a release that does not support it can no
-   * longer serve. Idempotent.
+   * Permanently enables the next feature level. The leader does that by itself once every node
+   * supports the level, so this call is needed only to learn what prevents it. Idempotent, also for
+   * a level that the cluster has passed.
    *
    * <p>Fails with {@link dev.stele.client.error.CompareFailedException} unless every node responds
-   * and supports the level, and with {@link dev.stele.client.error.InvalidRequestException} for any
-   * level other than the current or the next one.
+   * and supports the level, and with {@link dev.stele.client.error.InvalidRequestException} for a
+   * level beyond the next one.
    *
    * @param to the next level: one more than {@link ClusterStatus#featureLevel}
    * @return the resulting level

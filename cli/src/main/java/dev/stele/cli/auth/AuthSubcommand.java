@@ -78,7 +78,7 @@ abstract class AuthSubcommand extends StoreCommand {
             + needed
             + ", but the cluster is at level "
             + level
-            + ": upgrade all nodes, then run 'stele cluster level --raise'",
+            + ": 'stele cluster status' shows what holds the level back",
         null);
   }
 

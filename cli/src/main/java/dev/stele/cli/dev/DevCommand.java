@@ -190,7 +190,8 @@ public final class DevCommand extends OutputCommand {
     try (StoreClient node =
         terminal().stores().open(endpoints, plan.nodeFiles(), StoreOptions.TIMEOUT_MAX)) {
       if (node.cluster().status().join().featureLevel() < FeatureLevels.PERMISSIONS) {
-        note("permissions are not enabled yet: run 'stele cluster level --raise'");
+        note(
+            "permissions need a higher feature level: 'stele cluster status' shows what holds the level back");
         return;
       }
       FirstGrants.make(node, plan.admin().uri(), plan.reader().uri(), restore != null);

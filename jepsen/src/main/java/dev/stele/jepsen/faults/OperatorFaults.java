@@ -190,8 +190,8 @@ final class OperatorFaults {
 
   /**
    * A rolling upgrade, one step at each injection. First each node is stopped and restarted as a
-   * newer release, in any order. Then the cluster's feature level is raised. After that nodes are
-   * just restarted. It begins on a cluster that was {@linkplain
+   * newer release, in any order. Then the cluster must raise its feature level. After that nodes
+   * are just restarted. It begins on a cluster that was {@linkplain
    * dev.stele.jepsen.sandbox.SandboxCluster.Plan#older founded by an older release}.
    */
   static final class Upgrade implements Fault {
@@ -199,14 +199,6 @@ final class OperatorFaults {
     public Injection inject(FaultContext context, SplittableRandom random) throws IOException {
       List<ServerNode> older =
           context.cluster().nodes().stream().filter(ServerNode::isOlder).toList();
-      int level = status(context).featureLevel();
-      if (older.isEmpty() && level < highest(context)) {
-        int raised =
-            FaultContext.answered(context.operator().cluster().raiseFeatureLevel(level + 1));
-        return new Step(
-            "the cluster is at feature level " + raised,
-            () -> new Evidence(status(context).featureLevel() == raised, "the level is " + raised));
-      }
       List<ServerNode> candidates = older.isEmpty() ? context.cluster().nodes() : older;
       ServerNode next = candidates.get(random.nextInt(candidates.size()));
       next.restart();
@@ -220,13 +212,10 @@ final class OperatorFaults {
       return FaultContext.answered(context.operator().cluster().status());
     }
 
-    private static int highest(FaultContext context) throws IOException {
-      return status(context).nodes().stream().mapToInt(NodeStatus::maxFeatureLevel).min().orElse(0);
-    }
-
     private static Evidence knownLevels(FaultContext context, ServerNode restarted)
         throws IOException {
-      List<NodeStatus> nodes = status(context).nodes();
+      ClusterStatus status = status(context);
+      List<NodeStatus> nodes = status.nodes();
       int newest = nodes.stream().mapToInt(NodeStatus::maxFeatureLevel).max().orElse(0);
       boolean isNewer =
           nodes.stream()
@@ -236,7 +225,10 @@ final class OperatorFaults {
           nodes.stream()
               .map(node -> node.id() + " " + node.maxFeatureLevel())
               .collect(Collectors.joining(", "));
-      return new Evidence(isNewer, "highest supported feature levels: " + levels);
+      boolean isHeldBack = context.cluster().nodes().stream().anyMatch(ServerNode::isOlder);
+      return new Evidence(
+          isNewer && (isHeldBack || status.featureLevel() == newest),
+          "feature level " + status.featureLevel() + "; highest supported levels: " + levels);
     }
 
     /** A step of the upgrade, which needs no healing. */

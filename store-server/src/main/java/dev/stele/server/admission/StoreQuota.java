@@ -103,12 +103,14 @@ public final class StoreQuota {
 
   private String otherRemedy() {
     if (bytes() < store.quotaBytes()) {
-      return ", or run 'stele cluster level --raise', so that all of etcd.quota applies";
+      return ", or let the feature level rise (see 'stele cluster status'), so that all of etcd.quota applies";
     }
     if (bytes() >= Limits.STORE_MAX_BYTES - MARGIN_BYTES) {
       return "";
     }
     return ", or raise etcd.quota (--quota-backend-bytes) on every node"
-        + (bytes() < fullBytes() ? "" : " and run 'stele cluster level --raise'");
+        + (bytes() < fullBytes()
+            ? ""
+            : " and let the feature level rise (see 'stele cluster status')");
   }
 }

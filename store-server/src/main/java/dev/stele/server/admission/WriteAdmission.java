@@ -224,12 +224,12 @@ public final class WriteAdmission {
   /** The error message for an unknown kind. */
   public static String unknownKind(String kind, String field) {
     if (kind.equals(KindNames.ETCD)) {
-      return "%s is of kind %s, and the etcd API needs feature level 4; `stele cluster level --raise` raises the level"
+      return "%s is of kind %s, and the etcd API needs feature level 4; `stele cluster status` shows what holds the level back"
           .formatted(field, kind);
     }
     if (kind.equals(KindNames.AUTH)) {
       // Declaring this kind would block the level that it needs.
-      return "%s is of kind %s, and permissions need feature level 3; `stele cluster level --raise` raises the level"
+      return "%s is of kind %s, and permissions need feature level 3; `stele cluster status` shows what holds the level back"
           .formatted(field, kind);
     }
     return "%s is of kind %s, which is not known; `stele kind set %s --type json` declares it"

@@ -9,6 +9,8 @@ import dev.stele.server.common.IdleTimer;
 import dev.stele.server.diagnostics.EtcdHealthPage;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.peer.ClusterAlarms;
+import dev.stele.server.peer.LevelRaiser;
+import dev.stele.server.peer.LevelSurvey;
 import dev.stele.server.peer.PeerMonitor;
 import dev.stele.server.peer.PeerProbe;
 import dev.stele.server.port.Leadership;
@@ -241,6 +243,13 @@ public final class ApiServer implements AutoCloseable {
   /** Asks all nodes for the hashes of their states. */
   public PeerStateHashes stateHashes() {
     return services.statuses;
+  }
+
+  /** Starts to raise the feature level, through this listener's connections to the other nodes. */
+  public LevelRaiser raiseLevels(ServerContext context) {
+    LevelRaiser raiser = LevelRaiser.start(context, new LevelSurvey(context, services.statuses));
+    readiness.awaitLevel(raiser::obstacle);
+    return raiser;
   }
 
   public int port() {

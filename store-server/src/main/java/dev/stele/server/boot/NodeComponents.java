@@ -8,6 +8,7 @@ import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
 import dev.stele.server.maintenance.LeaderTasks;
 import dev.stele.server.net.DnsMonitor;
+import dev.stele.server.peer.LevelRaiser;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.storage.RocksStateStore;
@@ -29,6 +30,7 @@ record NodeComponents(
     WatchManager watches,
     RequestLayer requests,
     ApiServer api,
+    LevelRaiser levels,
     HttpListener http,
     IntegrityMonitor integrity,
     CredentialRefresh certificates,
@@ -75,6 +77,7 @@ record NodeComponents(
   private void close(CloseSteps.Step leave, CloseSteps.Step closeApi) {
     CloseSteps closing =
         new CloseSteps()
+            .then(levels::close)
             .then(leave)
             .then(dns::close)
             // It uses the API listener's connections, and reads the store.
@@ -99,6 +102,7 @@ record NodeComponents(
   void kill() {
     CloseSteps closing =
         new CloseSteps()
+            .then(levels::close)
             .then(dns::close)
             .then(consensus::kill)
             .then(integrity::close)

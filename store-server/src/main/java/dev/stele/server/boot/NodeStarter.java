@@ -28,6 +28,7 @@ import dev.stele.server.maintenance.LeaderTasks;
 import dev.stele.server.memory.HeapShares;
 import dev.stele.server.net.DnsMonitor;
 import dev.stele.server.net.NettySetup;
+import dev.stele.server.peer.LevelRaiser;
 import dev.stele.server.peer.RelayRoster;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.ChangeListener;
@@ -197,11 +198,10 @@ final class NodeStarter {
         serverContext(
             storage, consensus, log, reads, watches, named, leases, identity, tls, accesses);
     RequestLayer requests = requests(context, storage, tracer);
-    opened.first(requests::close);
     accountMemory(requests, consensus, store, named);
-    leaderTasks.watchDisks(requests.disks()::isLow);
-    leaderTasks.watchLists(requests.reads().lists()::oldestRevision);
+    steerCompaction(leaderTasks, requests);
     ApiServer api = api(requests);
+    LevelRaiser levels = levels(api, context);
     Runnable admitClients = etcdListeners(api);
     HttpListener http = http(context, api, metrics);
     IntegrityMonitor integrity = integrity(storage, consensus, api.stateHashes());
@@ -216,11 +216,17 @@ final class NodeStarter {
         watches,
         requests,
         api,
+        levels,
         http,
         integrity,
         credentials,
         dnsMonitor(consensus, context, metrics),
         admitClients);
+  }
+
+  private static void steerCompaction(LeaderTasks leaderTasks, RequestLayer requests) {
+    leaderTasks.watchDisks(requests.disks()::isLow);
+    leaderTasks.watchLists(requests.reads().lists()::oldestRevision);
   }
 
   private static void accountMemory(
@@ -311,9 +317,16 @@ final class NodeStarter {
             config.log().slow(),
             tracer,
             new SupportInfo(EffectiveSettings.of(config), options.logLines()));
+    opened.first(requests::close);
     requests.monitor().track("protected", "unflushed", storage.store()::unwrittenBytes);
     requests.monitor().track("caches", "events", storage.feed()::bufferedBytes);
     return requests;
+  }
+
+  private LevelRaiser levels(ApiServer api, ServerContext context) {
+    LevelRaiser levels = api.raiseLevels(context);
+    opened.first(levels::close);
+    return levels;
   }
 
   /** Opens the API listener, and the optional ones that share its threads. */

@@ -28,6 +28,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * A node's storage components. They are opened first and closed last.
@@ -162,7 +163,8 @@ record StorageComponents(
 
     @Override
     public void raised(Alarm alarm, String why) {
-      LOG.atError()
+      // Operators hold the feature level back on purpose.
+      LOG.atLevel(alarm == Alarm.FEATURE_LEVEL ? Level.WARN : Level.ERROR)
           .addKeyValue("node", nodeId)
           .addKeyValue("alarm", alarm)
           .addKeyValue("why", why)

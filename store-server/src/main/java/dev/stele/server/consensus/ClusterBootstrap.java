@@ -151,8 +151,14 @@ final class ClusterBootstrap {
       return;
     }
     try (StateStore.Snapshot snapshot = store.snapshot()) {
+      // Below the level of permissions, a fact with that key belongs to a user's kind.
       String mode =
-          snapshot.fact(Permissions.MODE).map(fact -> fact.body().toUtf8()).orElse("open").strip();
+          snapshot
+              .fact(Permissions.MODE)
+              .filter(_ -> snapshot.meta().hasPermissions())
+              .map(fact -> fact.body().toUtf8())
+              .orElse("open")
+              .strip();
       if (!mode.equals(settings.authMode())) {
         LOG.atWarn()
             .addKeyValue("cluster.auth", settings.authMode())

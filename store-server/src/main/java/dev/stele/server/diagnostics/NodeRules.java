@@ -73,6 +73,7 @@ final class NodeRules {
             "CERTIFICATE",
             "SECRET",
             "MEMBERSHIP",
+            "FEATURE_LEVEL",
             "ANONYMOUS_ACCESS" ->
             found.at(node, Problem.valueOf(alarm.getName()), alarm.getDetail());
         case "UPSTREAM" -> found.at(node, Problem.RELAY_UNHEALTHY, alarm.getDetail());

@@ -118,6 +118,11 @@ enum Problem {
       "A membership change is stalled or has failed, as the leader %s reports",
       "Fix the new node and repeat the change, or cancel it with 'stele cluster remove'.",
       "change-the-cluster.md#when-a-change-cannot-finish"),
+  FEATURE_LEVEL(
+      WARNING,
+      "The feature level is held back, so the cluster keeps older rules, as the leader %s reports",
+      "Remove each cause that the evidence names. The level then rises by itself.",
+      "upgrade.md#the-level-does-not-rise"),
   ALARM(
       WARNING,
       "An alarm of a newer release is raised on %s",

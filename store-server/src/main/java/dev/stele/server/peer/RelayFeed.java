@@ -133,7 +133,7 @@ public final class RelayFeed {
           Failure.of(
               Reason.INVALID_FIELD,
               "max_feature_level",
-              "the cluster is at feature level %s, but the relay supports levels up to %s: upgrade the relay"
+              "the cluster is at feature level %s, but the relay supports levels up to %s: upgrade the relay, or remove its node.max-feature-level"
                   .formatted(meta.featureLevel(), request.getMaxFeatureLevel())));
     }
     if (context.alarms().isRaised(Alarm.CORRUPT) || context.alarms().isRaised(Alarm.DISPUTED)) {

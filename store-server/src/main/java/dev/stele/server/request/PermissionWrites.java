@@ -60,7 +60,7 @@ final class PermissionWrites {
       int level = snapshot.meta().featureLevel();
       if (Permissions.NONE.violation(key, body, level).isPresent()) {
         String why =
-            "tenants need feature level %s, but the cluster is at level %s: upgrade all nodes, then run 'stele cluster level --raise'"
+            "tenants need feature level %s, but the cluster is at level %s: 'stele cluster status' shows what holds the level back"
                 .formatted(FeatureLevels.TENANTS, level);
         return Optional.of(Refusal.of(Reason.INVALID_FIELD, path + "key", why));
       }

@@ -12,6 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +40,7 @@ public final class Readiness {
   private @Nullable CompletableFuture<ReadIndex.Admission> catchUpRead;
   private boolean caughtUp;
   private volatile boolean stopping;
+  private volatile Supplier<Optional<String>> levelRaise = Optional::empty;
 
   /** The commit index at {@link #markNanos}. It must be applied a second later. */
   private long markIndex;
@@ -61,6 +63,11 @@ public final class Readiness {
             && context.leadership().standing().contactAgeMillis() <= MAX_CONTACT_AGE.toMillis()
         ? context.otherLeader()
         : Optional.empty();
+  }
+
+  /** From now on, the node is not ready while {@code obstacle} names a raise that it waits for. */
+  public void awaitLevel(Supplier<Optional<String>> obstacle) {
+    levelRaise = obstacle;
   }
 
   /** The node is stopping. Load balancers should know it before their calls are refused. */
@@ -90,7 +97,9 @@ public final class Readiness {
       return expired;
     }
     Optional<Relay> relay = context.membership().relay();
-    return relay.isPresent() ? relay.get().obstacle() : nodeObstacle().or(() -> place);
+    return relay.isPresent()
+        ? relay.get().obstacle()
+        : nodeObstacle().or(() -> place).or(levelRaise);
   }
 
   private Optional<String> nodeObstacle() {

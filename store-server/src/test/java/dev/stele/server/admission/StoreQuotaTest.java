@@ -112,7 +112,7 @@ final class StoreQuotaTest {
     String message =
         quota.refusal(DecidingStore.put("desired/a", "x").footprint()).orElseThrow().message();
 
-    assertThat(message.contains("level --raise")).as(message).isEqualTo(needsLevel);
+    assertThat(message.contains("feature level rise")).as(message).isEqualTo(needsLevel);
     assertThat(message.contains("raise etcd.quota")).as(message).isEqualTo(needsSetting);
   }
 }

@@ -125,6 +125,7 @@ final class DoctorTest {
             "certificate[n1]",
             "secret[n1]",
             "membership[n1]",
+            "feature-level[n1]",
             "alarm[n0]",
             "relay-unhealthy[n1]");
   }

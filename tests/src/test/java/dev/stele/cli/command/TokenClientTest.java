@@ -77,9 +77,6 @@ final class TokenClientTest {
     assertThat(node.awaitReady(Duration.ofSeconds(60))).isTrue();
     endpoint = node.apiAddress().toString();
     admin = client().tls(file("ca.crt"), file("n0.crt"), file("n0.key")).build();
-    for (int level = admin.cluster().status().join().featureLevel(); level < 3; level++) {
-      admin.cluster().raiseFeatureLevel(level + 1).join();
-    }
     permit("grant/ci", "name token:ci\nrole admin");
     permit("mode", "enforce");
   }

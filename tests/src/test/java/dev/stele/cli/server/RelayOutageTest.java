@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.cli.upgrade.MaxLevel;
 import dev.stele.client.Keys;
 import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
@@ -19,6 +20,7 @@ import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.replica.Replica;
 import dev.stele.server.boot.config.EffectiveSettings;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -198,22 +200,10 @@ final class RelayOutageTest {
     try (LocalCluster cluster = cluster(Map.of("node.max-feature-level", "5"));
         LocalRelay relay = new LocalRelay(cluster, "r0").set("node.max-feature-level", "5");
         StoreClient client = client(cluster.endpoints()).build()) {
-      cluster.stop(0);
-      cluster.restart(
-          0,
-          old ->
-              new StoreConfig(
-                  old.cluster(),
-                  new StoreConfig.Node(
-                      old.node().id(), old.node().dataDir(), old.node().stopTimeout(), 6),
-                  old.api(),
-                  old.raft(),
-                  old.http(),
-                  old.storage(),
-                  old.compaction(),
-                  old.members(),
-                  old.log()));
       relay.start().ready();
+      await().until(() -> !client.cluster().status().join().relays().isEmpty());
+      cluster.stop(0);
+      cluster.restart(0, MaxLevel.NONE);
 
       // A relay that needs more than a second to respond blocks it with another message.
       await()
@@ -221,12 +211,17 @@ final class RelayOutageTest {
               assertThat(
                       LocalRelay.stele(
                           "cluster", "level", "--raise", "--endpoints", cluster.endpoints().get(0)))
-                  .contains("6 is blocked by r0")
+                  .contains("6 is blocked by r0", "relay r0 supports levels up to 5")
                   .endsWith("code 1"));
       await()
           .untilAsserted(() ->
               assertThatThrownBy(() -> client.cluster().raiseFeatureLevel(6).join())
                   .hasMessageContaining("relay r0 supports levels up to 5"));
+
+      relay.close();
+      relay.set("node.max-feature-level", "0").start().ready();
+      await()
+          .until(() -> client.cluster().status().join().featureLevel() == Limits.FEATURE_LEVEL_MAX);
     }
   }
 

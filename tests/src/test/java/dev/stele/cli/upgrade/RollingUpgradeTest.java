@@ -15,7 +15,6 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.boot.StartException;
-import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.LocalCluster;
 import java.time.Duration;
 import java.util.Map;
@@ -25,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * An upgrade as the runbook has it, under a client's load: node by node to the next feature level,
- * back, and forth again, and then the level is raised. Nodes that are limited to the previous
+ * back, and forth again, until the cluster raises its level. Nodes that are limited to the previous
  * feature level simulate the previous release.
  */
 @Tag("integration")
@@ -54,32 +53,31 @@ final class RollingUpgradeTest {
       StoreClient operator = load.client();
       load.awaitMoreWrites();
       Duration ignored = load.longestStall();
-      for (int node = 0; node < NODES; node++) {
-        // A node that needs more than a second to respond blocks it with another message.
-        await()
-            .untilAsserted(() ->
-                assertThatThrownBy(() -> operator.cluster().raiseFeatureLevel(2).join())
-                    .isInstanceOf(CompletionException.class)
-                    .hasCauseInstanceOf(CompareFailedException.class)
-                    .hasMessageContaining("node n2 supports levels up to 1"));
-        restart(cluster, load, node, 2);
-      }
-      // It is not raised yet, so that there is a way back.
-      restart(cluster, load, cluster.awaitLeader(READY), 1);
       restart(cluster, load, 0, 2);
       restart(cluster, load, 1, 2);
+      // The last node holds the level back, so that there is a way back.
+      restart(cluster, load, 0, 1);
       restart(cluster, load, 2, 2);
+      // A node that needs more than a second to respond blocks it with another message.
+      await()
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> operator.cluster().raiseFeatureLevel(2).join())
+                  .isInstanceOf(CompletionException.class)
+                  .hasCauseInstanceOf(CompareFailedException.class)
+                  .hasMessageContaining("node n0 supports levels up to 1"));
       assertThat(operator.cluster().status().join().featureLevel()).isEqualTo(1);
-      assertThat(raiseOnceAllNodesRespond(operator)).isEqualTo(2);
+      restart(cluster, load, 0, 2);
+      await().until(() -> operator.cluster().status().join().featureLevel() == 2);
       load.awaitMoreWrites();
       assertEqualStates(operator);
 
       cluster.stop(2);
-      assertThatThrownBy(() -> cluster.restart(2, config -> knowing(config, 1)))
+      assertThatThrownBy(() -> cluster.restart(2, MaxLevel.of(1)))
           .isInstanceOf(StartException.class)
           .hasMessageContaining("the cluster is at feature level 2")
-          .hasMessageContaining("this node supports levels up to 1");
-      cluster.restart(2, config -> knowing(config, 2));
+          .hasMessageContaining("this node supports levels up to 1")
+          .hasMessageContaining("node.max-feature-level");
+      cluster.restart(2, MaxLevel.of(2));
       assertThat(cluster.awaitReady(READY)).isTrue();
       load.awaitMoreWrites();
       assertEqualStates(operator);
@@ -102,37 +100,15 @@ final class RollingUpgradeTest {
   private static void restart(LocalCluster cluster, ClientLoad load, int node, int level)
       throws InterruptedException {
     cluster.stop(node);
-    cluster.restart(node, config -> knowing(config, level));
+    cluster.restart(node, MaxLevel.of(level));
     assertThat(cluster.awaitReady(READY)).isTrue();
     load.awaitMoreWrites();
     assertEqualStates(load.client());
-  }
-
-  private static int raiseOnceAllNodesRespond(StoreClient operator) {
-    return await()
-        .ignoreExceptionsMatching(e ->
-            e.getCause() instanceof CompareFailedException
-                && !String.valueOf(e.getMessage()).contains("supports levels up to"))
-        .until(() -> operator.cluster().raiseFeatureLevel(2).join(), level -> true);
   }
 
   private static void assertEqualStates(StoreClient client) {
     StateComparison compared = NodeHashes.of(client, NODES);
     assertThat(compared.complete()).as(compared.toString()).isTrue();
     assertThat(compared.equal()).as(compared.toString()).isTrue();
-  }
-
-  private static StoreConfig knowing(StoreConfig config, int level) {
-    return new StoreConfig(
-        config.cluster(),
-        new StoreConfig.Node(
-            config.node().id(), config.node().dataDir(), config.node().stopTimeout(), level),
-        config.api(),
-        config.raft(),
-        config.http(),
-        config.storage(),
-        config.compaction(),
-        config.members(),
-        config.log());
   }
 }

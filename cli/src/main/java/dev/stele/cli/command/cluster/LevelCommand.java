@@ -7,6 +7,7 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.StoreClient;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
@@ -17,35 +18,41 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code stele cluster level}. */
 @Command(
     name = "level",
-    header = "Show the feature level, or raise it.",
+    header = "Show the feature level, and what holds it back.",
     description = {
-      "After an upgrade, the cluster keeps the previous release's rules, so that"
-          + " you can still roll back. Once all nodes and relays run the new release, --raise"
-          + " enables its rules, one level at a time.",
-      "This cannot be undone: nodes of the previous release then refuse to start.",
-      "With --raise, exits with code 0 if the level was raised, and 1 if it is"
-          + " already the highest or a node blocks it."
+      "The cluster raises its feature level by itself, once all nodes and relays support a higher"
+          + " one. node.max-feature-level on any of them holds it back.",
+      "With --raise, exits with code 0 once the cluster is at the highest level, and with 1 if"
+          + " something holds it back."
     },
     footer = {"  stele cluster level", "  stele cluster level --raise"})
 public final class LevelCommand extends StoreCommand {
-  @Option(names = "--raise", description = "Permanently enable the next level.")
+  private static final Duration POLL = Duration.ofMillis(200);
+
+  @Option(names = "--raise", description = "Wait up to --timeout for the level to rise.")
   private boolean raise;
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    Levels before = Levels.of(await(client.cluster().status()));
-    boolean raised = raise && before.canBeRaised();
-    Levels levels =
-        raised
-            ? new Levels(await(client.cluster().raiseFeatureLevel(before.next())), before.nodes())
-            : before;
+    Levels levels = read(client);
     show(json(levels), () -> printTable(levels));
-    return raise && !raised ? ExitCode.REFUSED : ExitCode.OK;
+    return raise && !levels.isHighest() ? ExitCode.REFUSED : ExitCode.OK;
+  }
+
+  private Levels read(StoreClient client) throws Exception {
+    long deadlineNanos = System.nanoTime() + timeout().toNanos();
+    Levels levels = Levels.of(await(client.cluster().status()));
+    while (raise && levels.canBeRaised() && deadlineNanos - System.nanoTime() > 0) {
+      Thread.sleep(POLL);
+      levels = Levels.of(await(client.cluster().status()));
+    }
+    return levels;
   }
 
   private static ObjectNode json(Levels levels) {
     ObjectNode document =
         Json.object().put("featureLevel", levels.level()).put("canBeRaised", levels.canBeRaised());
+    levels.cause().ifPresent(cause -> document.put("heldBack", cause));
     ArrayNode nodes = document.putArray("nodes");
     for (NodeStatus node : levels.nodes()) {
       ObjectNode each =
@@ -72,6 +79,7 @@ public final class LevelCommand extends StoreCommand {
       }
     }
     print(table);
+    levels.cause().ifPresent(this::print);
   }
 
   private static String outlook(Levels levels) {
@@ -79,7 +87,7 @@ public final class LevelCommand extends StoreCommand {
       return "no node supports a higher one";
     }
     if (levels.canBeRaised()) {
-      return "every node supports " + levels.next() + "; --raise enables it permanently";
+      return "every node supports " + levels.next() + ", so a leader of this release raises it";
     }
     return String.format(
         Locale.ROOT,

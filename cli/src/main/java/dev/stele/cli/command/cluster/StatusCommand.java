@@ -254,10 +254,6 @@ public final class StatusCommand extends StoreCommand {
             info.member(),
             status.floor(),
             status.featureLevel()));
-    Levels levels = Levels.of(status);
-    if (levels.canBeRaised()) {
-      print("every node supports feature level " + levels.next() + ": see 'stele cluster level'");
-    }
   }
 
   /** Bytes in a unit that fits a table. */

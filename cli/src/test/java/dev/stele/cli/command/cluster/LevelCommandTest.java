@@ -9,7 +9,6 @@ import dev.stele.cli.ScriptedStore;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.NodeStatus.Role;
-import dev.stele.client.error.CompareFailedException;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -56,20 +55,16 @@ final class LevelCommandTest {
         .contains("n2    2               0.2", "nx    -               no response: did not answer");
     knowing(2, 1, 0);
     assertThat(cli.run("cluster", "level", "--raise").code()).isEqualTo(1);
-    assertThat(cli.store.asked).noneMatch(call -> call.get(0).equals("raiseFeatureLevel"));
   }
 
   @Test
-  void raisesToTheLevelAllNodesSupportOnRequest() {
+  void raiseWaitsForTheLeaderAndSucceedsAtTheHighestLevel() {
     knowing(2, 2);
-    assertThat(cli.run("cluster", "level").out())
-        .startsWith("feature level 1: every node supports 2; --raise enables it permanently\n");
     knowing(2, 2);
-    cli.store.answer(2);
+    cli.store.answer(new ClusterStatus(1, 2, List.of(node("n2", 2)), ScriptedStore.info()));
     Result raised = cli.run("cluster", "level", "--raise");
     assertThat(raised.code()).isZero();
     assertThat(raised.out()).startsWith("feature level 2: no node supports a higher one\n");
-    assertThat(cli.store.argumentsOf("raiseFeatureLevel")).containsExactly(2);
   }
 
   @Test
@@ -79,22 +74,5 @@ final class LevelCommandTest {
         .isEqualTo(
             "{\"featureLevel\":1,\"canBeRaised\":true,\"nodes\":"
                 + "[{\"id\":\"n2\",\"maxFeatureLevel\":2,\"version\":\"0.2\"}]}\n");
-  }
-
-  @Test
-  void nodeDowngradedMeanwhileBlocksTheRaise() {
-    knowing(2, 2);
-    cli.store.fail(new CompareFailedException("node n1 supports levels up to 1", "to", 0));
-    Result refused = cli.run("cluster", "level", "--raise");
-    assertThat(refused.code()).isEqualTo(1);
-    assertThat(refused.err()).contains("node n1 supports levels up to 1");
-  }
-
-  @Test
-  void theStatusSaysWhenALevelCanBeRaised() {
-    knowing(2, 2);
-    assertThat(cli.run("cluster", "status").out()).contains("see 'stele cluster level'");
-    knowing(2, 1);
-    assertThat(cli.run("cluster", "status").out()).doesNotContain("cluster level");
   }
 }

@@ -43,7 +43,7 @@ public final class MembershipPlan {
   private static final String BELOW_LEVEL =
       " below feature level "
           + FeatureLevels.MEMBER_UPDATES
-          + ". Run `stele cluster level --raise`";
+          + ". `stele cluster status` shows what holds the level back";
 
   private final Situation now;
   private final Members members;

@@ -45,7 +45,8 @@ public final class RepairRules {
               + featureLevel
               + ", but a node can rejoin only from level "
               + FeatureLevels.INCARNATIONS
-              + " on. Raise the level, or replace the node under a new id");
+              + " on. Remove what holds the level back (see `stele cluster status`), or replace the"
+              + " node under a new id");
     }
     return disputed && !chosen
         ? Optional.of(

@@ -48,5 +48,7 @@ public enum Alarm {
   /** The node has lost its data, and does not have its place in the cluster back yet. */
   REJOINING,
   /** The data directory holds damaged data that the node has set aside. */
-  SET_ASIDE
+  SET_ASIDE,
+  /** At the leader: the cluster stays below the highest feature level of this release. */
+  FEATURE_LEVEL
 }

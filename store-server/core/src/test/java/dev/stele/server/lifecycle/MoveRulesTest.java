@@ -55,7 +55,8 @@ final class MoveRulesTest {
   @Test
   void aRemovedIdReturnsFromLevel8() {
     Membership.Add add = new Membership.Add(new NodeAddress("n2", "d:1", "d:2"), false);
-    assertThat(MembershipPlan.next(add, cluster(7)).toString()).contains("cluster level --raise");
+    assertThat(MembershipPlan.next(add, cluster(7)).toString())
+        .contains("what holds the level back");
     assertThat(
             ((MembershipPlan.Configure) MembershipPlan.next(add, cluster(8))).removed(cluster(8)))
         .isEmpty();

@@ -48,7 +48,10 @@ public final class EtcdErrors {
           verbatim(
               Reason.INVALID_FIELD,
               Code.FAILED_PRECONDITION,
-              OWN + "this call needs feature level " + level + ": see 'stele cluster level'"));
+              OWN
+                  + "this call needs feature level "
+                  + level
+                  + ": 'stele cluster status' shows what holds the level back"));
     }
   }
 
@@ -118,7 +121,7 @@ public final class EtcdErrors {
   private static String alternative(String name) {
     return switch (name) {
       case "Hash" -> ": use 'stele hash'";
-      case "Downgrade" -> ": the feature level cannot be lowered, see 'stele cluster level'";
+      case "Downgrade" -> ": the feature level cannot be lowered, see docs/operations/upgrade.md";
       default -> "";
     };
   }

@@ -82,7 +82,7 @@ public final class EtcdGate implements CallCheck {
           EtcdErrors.verbatim(
               tooOld.get().reason(),
               Status.Code.FAILED_PRECONDITION,
-              "stele: " + tooOld.get().message()));
+              "stele: " + tooOld.get().displayMessage()));
     }
     if (EtcdRevisions.isServable(meta) || !needsRevision) {
       return PASSED;

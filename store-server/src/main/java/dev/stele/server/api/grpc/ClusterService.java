@@ -37,12 +37,11 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.peer.LevelSurvey;
 import dev.stele.server.peer.NodeStatusReader;
-import dev.stele.server.peer.RelayRoster;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
-import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerStateHashes.NodeStateHash;
 import dev.stele.server.port.Relay;
@@ -64,12 +63,10 @@ import dev.stele.server.transport.call.PeerClient.PeerAnswer;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.TlsContext;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 
 /**
  * Serves operator calls: the status of the cluster and its nodes, and changes to them. The status
@@ -279,17 +276,14 @@ public final class ClusterService {
   }
 
   /**
-   * Raises the feature level. The leader proposes it only after every node and listed relay has
-   * confirmed that it supports the level. An unresponsive node blocks the change, because it may
-   * run an older release.
-   *
-   * <p>A node of an older release that joins meanwhile is not asked. It stops itself before it
-   * applies anything.
+   * Raises the feature level now, or tells the caller what prevents that. The leader also raises it
+   * by itself, so a level that the cluster has already passed is no error.
    */
   public CompletableFuture<CallResult<RaiseLevelResponse>> raiseLevel(
       Call call, RaiseLevelRequest request) {
     headers.checkRead(request.getHeader());
-    int to = request.getTo();
+    int asked = request.getTo();
+    int to = asked < 1 ? asked : Math.max(asked, context.store().meta().featureLevel());
     return writes.write(
         call,
         new RaiseFeatureLevel(to),
@@ -308,45 +302,17 @@ public final class ClusterService {
       // The core rejects it, or finds that the level is already reached.
       return CompletableFuture.completedFuture(new ProposalGate.Granted(() -> {}));
     }
-    List<CompletableFuture<Optional<String>>> asked = new ArrayList<>();
-    for (NodeAddress node : context.nodes()) {
-      asked.add(
-          statuses.read(node, deadlineNanos).thenApply(answer -> objection(node, answer, to)));
-    }
-    for (NodeAddress relay : new RelayRoster(context).list()) {
-      asked.add(
-          statuses.read(relay, deadlineNanos).thenApply(answer -> objection(relay, answer, to)));
-    }
-    return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-        .thenApply(all -> permitLevel(to, asked));
-  }
-
-  private static Optional<String> objection(
-      NodeAddress node, PeerAnswer<NodeResponse> answer, int wanted) {
-    String who =
-        PeerIdentity.isRelay(node.id())
-            ? "relay " + node.id().substring(PeerIdentity.RELAY.length())
-            : "node " + node.id();
-    if (answer.response().isEmpty()) {
-      return Optional.of(who + " " + answer.whyNot());
-    }
-    int known = answer.response().get().getStatus().getMaxFeatureLevel();
-    return known >= wanted
-        ? Optional.empty()
-        : Optional.of(who + " supports levels up to " + known);
-  }
-
-  private static ProposalGate.Permit permitLevel(
-      int to, List<CompletableFuture<Optional<String>>> asked) {
-    String objections =
-        asked.stream().flatMap(each -> each.join().stream()).collect(Collectors.joining("; "));
-    return objections.isEmpty()
-        ? new ProposalGate.Granted(() -> {})
-        : new ProposalGate.Denied(
-            Failure.of(
-                Reason.COMPARE_FAILED,
-                "to",
-                "feature level " + to + " must be supported by every node: " + objections));
+    return new LevelSurvey(context, statuses)
+        .objections(to, deadlineNanos)
+        .thenApply(objections ->
+            objections.isEmpty()
+                ? new ProposalGate.Granted(() -> {})
+                : new ProposalGate.Denied(
+                    Failure.of(
+                        Reason.COMPARE_FAILED,
+                        "to",
+                        "feature level %s must be supported by every node: %s"
+                            .formatted(to, objections.get()))));
   }
 
   public CompletableFuture<CallResult<ChangeResponse>> addNode(Call call, AddNodeRequest request) {

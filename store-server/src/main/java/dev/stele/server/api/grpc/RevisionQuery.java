@@ -57,7 +57,7 @@ record RevisionQuery(ReadConsistency consistency, OptionalLong timeMillis) {
               + FeatureLevels.CHANGE_TIMES
               + " on, but the cluster is at level "
               + meta.featureLevel()
-              + ": use a revision, or run `stele cluster level --raise`");
+              + ": use a revision. `stele cluster status` shows what holds the level back");
     }
   }
 

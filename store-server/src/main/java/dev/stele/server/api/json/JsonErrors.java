@@ -30,7 +30,7 @@ public final class JsonErrors {
       ImmutableMap.of(
           Pattern.compile("`stele kind set (\\S+) --type json`"),
               "`PUT /v1/kv/kind/$1` with {\"bodyType\":\"JSON\"}",
-          Pattern.compile("(run )?`stele cluster level --raise`"), "`POST /v1/cluster/raiseLevel`",
+          Pattern.compile("`stele cluster status`"), "`GET /v1/cluster/status`",
           Pattern.compile("(run )?`stele compact REVISION`"),
               "`POST /v1/maintenance/compact` with {\"revision\":REVISION}");
 

@@ -171,8 +171,9 @@ public final class Settings {
           "node.max-feature-level",
           number(0, Limits.FEATURE_LEVEL_MAX),
           0,
-          "The highest feature level that the node supports, to emulate an older release in"
-              + " an upgrade rehearsal. 0: no limit.");
+          "Keeps the cluster from raising its feature level above this one, so that you can still"
+              + " roll back an upgrade. One node is enough. A node does not start if the cluster is"
+              + " already above it. 0: no limit.");
 
   static final Setting<Integer> NODE_LEADER_PRIORITY =
       new Setting<>(

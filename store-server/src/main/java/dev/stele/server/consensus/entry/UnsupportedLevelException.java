@@ -18,7 +18,8 @@ public final class UnsupportedLevelException extends RuntimeException {
                 "the cluster is at feature level %d, but this node supports levels up to %d.",
                 level,
                 known)
-            + " Run the same version as the other nodes: the feature level cannot be lowered");
+            + " Run the same version as the other nodes, without node.max-feature-level:"
+            + " the feature level cannot be lowered");
   }
 
   /**

@@ -64,7 +64,7 @@ final class RelayRules {
       int level = snapshot.meta().featureLevel();
       if (level < FeatureLevels.RELAYS) {
         return Optional.of(
-            "relays need feature level %s, but the cluster is at level %s: run 'stele cluster level --raise'"
+            "relays need feature level %s, but the cluster is at level %s: 'stele cluster status' shows what holds the level back"
                 .formatted(FeatureLevels.RELAYS, level));
       }
       Rights rights = snapshot.rights(relay.principal());

@@ -18,13 +18,13 @@ import dev.stele.proto.v1.NodeStatus;
 import dev.stele.proto.v1.PipelineAnswer;
 import dev.stele.proto.v1.PipelineGrpc;
 import dev.stele.proto.v1.PutRequest;
-import dev.stele.proto.v1.RaiseLevelRequest;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.StatusResponse;
 import dev.stele.server.api.etcd.DifferentialRun.UnknownOutcome;
 import dev.stele.server.api.etcd.MixedCluster.Build;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.core.model.HistoryDistance;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.testsupport.EtcdProcess;
 import dev.stele.testsupport.Seeds;
@@ -130,7 +130,7 @@ final class EtcdDifferentialFaultsTest {
     switchBuild(0, Build.PROCESS);
     switchBuild(2, Build.PROCESS);
     assertNodesWithVersion(released, 0);
-    raiseFeatureLevel();
+    awaitHighestLevel();
     compact(past);
     killAll();
     stores.compareHistory(past);
@@ -421,16 +421,10 @@ final class EtcdDifferentialFaultsTest {
         .hasSize(count);
   }
 
-  private void raiseFeatureLevel() throws Exception {
-    StatusResponse status = status();
-    for (int level = status.getFeatureLevel();
-        level < status.getNodes(0).getMaxFeatureLevel();
-        level++) {
-      RaiseLevelRequest raise = RaiseLevelRequest.newBuilder().setTo(level + 1).build();
-      stores
-          .eventually("feature level " + raise.getTo())
-          .until(() -> cluster.admin().raiseLevel(raise).getFeatureLevel() == raise.getTo());
-    }
+  private void awaitHighestLevel() throws Exception {
+    stores
+        .eventually("the highest feature level")
+        .until(() -> status().getFeatureLevel() == Limits.FEATURE_LEVEL_MAX);
     compare();
   }
 }

@@ -8,6 +8,7 @@ package dev.stele.server.core.model;
 public final class RefusalWording {
   /** The stored phrase, and what a response says instead. */
   private static final String[][] PHRASES = {
+    {"run `stele cluster level --raise`", "`stele cluster status` shows what holds the level back"},
     {" stands at revision ", " is at revision "},
     {" stands at epoch ", " is at epoch "},
     {"and the claim stands at ", "but the claim's epoch is "},
