@@ -130,6 +130,14 @@ final class StartClassesIT {
     assertThat(logged("Client", "^((" + CLIENT + ")\\S+) source: ").size()).isBetween(1_000, 1_850);
   }
 
+  /** The JVM generates a class for each, which an AOT cache does not store (decision 051). */
+  @Test
+  void clientLinksNoPatternSwitch() throws IOException {
+    String generated = "^(dev\\.stele\\.\\S+\\$\\$TypeSwitch)";
+    assertThat(logged("Node", generated)).isNotEmpty();
+    assertThat(logged("Client", generated)).isEmpty();
+  }
+
   private static List<String> logged(String process, String line) throws IOException {
     return Pattern.compile(line, Pattern.MULTILINE)
         .matcher(Files.readString(directory.resolve(process + ".log")))
