@@ -203,18 +203,18 @@ public final class WriteAdmission {
       return step instanceof PutStep put ? policyRefusal(put) : Optional.empty();
     }
     Optional<KnownKind> kind = kinds.find(step.kind());
-    if (step instanceof PutStep put) {
-      return kind.isPresent()
-          ? bodyRefusal(kind.get(), put, isWanted)
-          : unknown(step.kind(), put.field() + "key");
-    }
-    if (step instanceof DeleteStep delete) {
+    return switch (step) {
+      case PutStep put ->
+          kind.isPresent()
+              ? bodyRefusal(kind.get(), put, isWanted)
+              : unknown(step.kind(), put.field() + "key");
       // A delete outside of any kind is refused by the core.
-      return kind.isPresent() || step.kind().isEmpty()
-          ? Optional.empty()
-          : unknown(step.kind(), delete.field());
-    }
-    return kind.isPresent() ? Optional.empty() : unknown(step.kind(), step.field());
+      case DeleteStep delete ->
+          kind.isPresent() || step.kind().isEmpty()
+              ? Optional.empty()
+              : unknown(step.kind(), delete.field());
+      case ReadStep _ -> kind.isPresent() ? Optional.empty() : unknown(step.kind(), step.field());
+    };
   }
 
   private static Optional<Refusal> unknown(String kind, String field) {
@@ -350,10 +350,11 @@ public final class WriteAdmission {
 
     private static void addUp(List<Step> steps, SortedMap<String, Cost> costs) {
       for (Step step : steps) {
-        if (step instanceof PutStep put) {
-          costs.merge(put.kind(), new Cost(1, put.field() + "key"), Cost::plus);
-        } else if (step instanceof DeleteStep delete) {
-          costs.merge(delete.kind(), new Cost(1, delete.field()), Cost::plus);
+        switch (step) {
+          case PutStep put -> costs.merge(put.kind(), new Cost(1, put.field() + "key"), Cost::plus);
+          case DeleteStep delete ->
+              costs.merge(delete.kind(), new Cost(1, delete.field()), Cost::plus);
+          case ReadStep _ -> {}
         }
       }
     }

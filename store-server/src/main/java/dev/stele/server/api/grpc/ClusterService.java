@@ -254,13 +254,12 @@ public final class ClusterService {
 
   private static NodeHash hash(long index, NodeStateHash answer) {
     NodeHash.Builder hash = NodeHash.newBuilder().setId(answer.node());
-    if (answer.answer() instanceof PeerQueries.StateHash known) {
-      return hash.setAppliedIndex(index)
-          .setRevision(known.revision())
-          .setHash(known.hash())
-          .build();
+    switch (answer.answer()) {
+      case PeerQueries.StateHash known ->
+          hash.setAppliedIndex(index).setRevision(known.revision()).setHash(known.hash());
+      case PeerQueries.HashUnknown unknown -> hash.setDetail(unknown.why());
     }
-    return hash.setDetail(((PeerQueries.HashUnknown) answer.answer()).why()).build();
+    return hash.build();
   }
 
   private HashResponse response(long index, List<NodeHash> hashes) {
@@ -385,9 +384,12 @@ public final class ClusterService {
     CompletableFuture<CallResult<ChangeResponse>> own = new CompletableFuture<>();
     // A transfer undoes one to any other node. A promotion undoes no other change.
     Object subject =
-        change instanceof Membership.Transfer
-            ? ""
-            : change instanceof Membership.Promote ? change : change.id();
+        switch (change) {
+          case Membership.Transfer _ -> "";
+          case Membership.Promote _ -> change;
+          case Membership.Add _, Membership.Remove _, Membership.Move _, Membership.Repair _ ->
+              change.id();
+        };
     Optional<CompletableFuture<CallResult<ChangeResponse>>> result =
         requests.order().admit(tag, subject, change, own, CallResult.Given.class::isInstance);
     if (result.equals(Optional.of(own))) {
@@ -459,17 +461,17 @@ public final class ClusterService {
   }
 
   private CallResult<ChangeResponse> changeAnswer(Membership.Outcome outcome) {
-    if (outcome instanceof Membership.Refused refused) {
-      return new CallResult.Failed<>(
-          headers.withLeader(Failure.of(refused.reason(), refused.field(), refused.message())));
+    ChangeResponse.Builder response = ChangeResponse.newBuilder();
+    switch (outcome) {
+      case Membership.Refused refused -> {
+        return new CallResult.Failed<>(
+            headers.withLeader(Failure.of(refused.reason(), refused.field(), refused.message())));
+      }
+      case Membership.Done _ -> response.setDone(true);
+      case Membership.Waiting waiting ->
+          response.setWaitingFor(waiting.why()).setLagEntries(waiting.lagEntries());
     }
-    ChangeResponse.Builder response =
-        ChangeResponse.newBuilder()
-            .setHeader(headers.current())
-            .setDone(outcome instanceof Membership.Done);
-    if (outcome instanceof Membership.Waiting waiting) {
-      response.setWaitingFor(waiting.why()).setLagEntries(waiting.lagEntries());
-    }
+    response.setHeader(headers.current());
     Membership.Members members = context.membership().members();
     members.voters().forEach(node -> response.addNodes(node(node, false)));
     members.learners().forEach(node -> response.addNodes(node(node, true)));
