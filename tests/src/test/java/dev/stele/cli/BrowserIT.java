@@ -98,7 +98,7 @@ final class BrowserIT {
       try (var facts = URI.create(api + "/v1/facts/list").toURL().openStream()) {
         assertThat(
                 Json.read(new String(facts.readAllBytes(), StandardCharsets.UTF_8))
-                    .findValuesAsText("key"))
+                    .findValuesAsString("key"))
             .containsExactly("desired/" + listed.port() + "/cors");
       }
     }
