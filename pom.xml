@@ -37,7 +37,6 @@
     <module>tests/support</module>
     <!-- First, because it takes as long as the next two together, and the server waits for all three. -->
     <module>store-server/core</module>
-    <module>store-client/fallbacks</module>
     <module>tls</module>
     <module>snapshot</module>
     <module>store-server</module>
@@ -177,9 +176,6 @@
     <!-- What applications have beside the client. -->
     <jackson-2.version>2.23.1</jackson-2.version>
     <junit-6.version>6.1.3</junit-6.version>
-    <older-junit.version>5.8.2</older-junit.version>
-    <older-jackson.version>2.15.0</older-jackson.version>
-    <older-micrometer.version>1.10.0</older-micrometer.version>
     <older-grpc.version>1.68.0</older-grpc.version>
     <older-protobuf.version>3.25.5</older-protobuf.version>
     <older-spring-boot.version>3.2.12</older-spring-boot.version>

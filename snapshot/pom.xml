@@ -32,17 +32,6 @@
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
     </dependency>
-    <!-- Applications get SLF4J through the fallback, so that their own version wins: see decision 099. -->
-    <dependency>
-      <groupId>dev.stele</groupId>
-      <artifactId>stele-fallback-client-1</artifactId>
-      <version>${project.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.slf4j</groupId>
-      <artifactId>slf4j-api</artifactId>
-      <optional>true</optional>
-    </dependency>
     <!-- Only for places in an object store: whoever uses them brings the SDK along. -->
     <dependency>
       <groupId>software.amazon.awssdk</groupId>

@@ -62,16 +62,13 @@
       <groupId>dev.stele</groupId>
       <artifactId>stele-tls</artifactId>
     </dependency>
-    <!-- Applications get these two through stele-snapshot, so that their own version wins: see decision 099. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-observation</artifactId>
-      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.jspecify</groupId>

@@ -29,22 +29,15 @@
       <groupId>dev.stele</groupId>
       <artifactId>stele-client</artifactId>
     </dependency>
-    <!-- Direct, because every supported Boot needs SLF4J 2, and many libraries bring 1.7. -->
+    <!-- Direct, because Boot and Stele need SLF4J 2, and many libraries bring 1.7. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-    </dependency>
-    <!-- Applications get Boot through the fallback, so that their own version wins: see decision 099. -->
-    <dependency>
-      <groupId>dev.stele</groupId>
-      <artifactId>stele-fallback-spring-1</artifactId>
-      <version>${project.version}</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter</artifactId>
       <version>${spring-boot.version}</version>
-      <optional>true</optional>
     </dependency>
 
     <!-- Used if the application has them. -->

@@ -61,11 +61,10 @@
       <version>${htm.version}</version>
       <scope>runtime</scope>
     </dependency>
-    <!-- Applications get it through stele-snapshot, so that their own version wins: see decision 099. -->
+    <!-- Also inside the jar. The node logs through this copy, which is the application's. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-      <optional>true</optional>
     </dependency>
     <!-- Used where the program has it. -->
     <dependency>
@@ -110,7 +109,6 @@
                 <excludes>
                   <exclude>dev.stele:stele-snapshot</exclude>
                   <exclude>dev.stele:stele-tls</exclude>
-                  <exclude>dev.stele:stele-fallback-*</exclude>
                   <exclude>com.github.luben:*</exclude>
                   <exclude>org.rocksdb:*</exclude>
                   <exclude>org.webjars.npm:*</exclude>

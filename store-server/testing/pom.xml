@@ -46,16 +46,9 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <!-- Applications get JUnit through the fallback, so that their own version wins: see decision 099. -->
-    <dependency>
-      <groupId>dev.stele</groupId>
-      <artifactId>stele-fallback-junit-1</artifactId>
-      <version>${project.version}</version>
-    </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
-      <optional>true</optional>
     </dependency>
     <!-- Whatever runs tests brings the one; the other is used where the project has it. -->
     <dependency>

@@ -7,9 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
@@ -61,48 +59,17 @@ final class PublishedPomsTest {
     assertThat(texts(bom, "/project/version")).isEqualTo(texts(pom(""), "/project/version"));
   }
 
-  /** Maven takes the nearest version, so ours must be further away than an application's. */
+  /** The manual's projects may get these frameworks only through Stele. */
   @Test
-  void frameworksAreOnlyDistantFallbacks() throws Exception {
-    Map<String, Document> poms = new HashMap<>();
-    addModules("", poms);
-    Map<String, Map<String, Integer>> depths = new HashMap<>();
-    for (String artifact : List.of("client", "embedded", "testing", "spring-boot-starter")) {
-      depths.put(artifact, new HashMap<>());
-      addFrameworks("stele-" + artifact, 2, poms, depths.get(artifact));
-    }
-    assertThat(depths.get("client"))
-        .isEqualTo(Map.of("slf4j-api", 6, "micrometer-observation", 6))
-        .isEqualTo(depths.get("embedded"));
-    assertThat(depths.get("testing"))
-        .isEqualTo(Map.of("junit-jupiter-api", 4, "slf4j-api", 7, "micrometer-observation", 7));
-    // Boot does not start with the SLF4J 1.7 of another library.
-    assertThat(depths.get("spring-boot-starter"))
-        .isEqualTo(Map.of("spring-boot-starter", 4, "slf4j-api", 2, "micrometer-observation", 7));
-  }
-
-  private void addModules(String folder, Map<String, Document> poms) throws Exception {
-    Document pom = pom(folder);
-    poms.put(texts(pom, "/project/artifactId").get(0), pom);
-    for (String module : texts(pom, "/project/modules/module")) {
-      addModules(Path.of(folder, module).toString(), poms);
-    }
-  }
-
-  private void addFrameworks(
-      String artifact, int depth, Map<String, Document> poms, Map<String, Integer> depths)
-      throws Exception {
+  void modulesBringTheFrameworksThatTheyNeed() throws Exception {
     String passedOn =
-        "/project/dependencies/dependency[not(optional='true' or scope='test' or scope='provided')]";
-    List<String> groups = texts(poms.get(artifact), passedOn + "/groupId");
-    List<String> names = texts(poms.get(artifact), passedOn + "/artifactId");
-    for (int i = 0; i < names.size(); i++) {
-      if (groups.get(i).equals("dev.stele")) {
-        addFrameworks(names.get(i), depth + 1, poms, depths);
-      } else if (groups.get(i).matches(".*(junit|spring|jackson|micrometer|slf4j|logback).*")) {
-        depths.merge(names.get(i), depth, Math::min);
-      }
-    }
+        "/project/dependencies/dependency[not(optional='true' or scope='test' or scope='provided')]/artifactId";
+    assertThat(texts(pom("store-client"), passedOn))
+        .contains("slf4j-api", "micrometer-observation");
+    assertThat(texts(pom("store-server/embedded"), passedOn)).contains("slf4j-api");
+    assertThat(texts(pom("store-server/testing"), passedOn)).contains("junit-jupiter-api");
+    assertThat(texts(pom("store-client/spring-boot-starter"), passedOn))
+        .contains("spring-boot-starter");
   }
 
   /** The shade plugin replaces both slashes with the platform's separator, even in a regex. */

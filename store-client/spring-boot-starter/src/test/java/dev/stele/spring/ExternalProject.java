@@ -8,7 +8,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -19,11 +18,9 @@ final class ExternalProject {
   static final Path ROOT = Path.of("../..");
   static final String VERSION = System.getProperty("stele.version");
   static final String QUICK_JVM = "-XX:TieredStopAtLevel=1";
-  private static final String FALLBACKS = "store-client/fallbacks";
   private static final Map<String, String> MODULES =
       Map.of(
           "stele-parent", ".",
-          "stele-fallbacks", FALLBACKS,
           "stele-bom", "store-client/bom",
           "stele-snapshot", "snapshot",
           "stele-tls", "tls",
@@ -48,14 +45,7 @@ final class ExternalProject {
     if (!RELEASE.isEmpty()) {
       return;
     }
-    Map<String, String> modules = new HashMap<>(MODULES);
-    try (Stream<Path> links = Files.list(ROOT.resolve(FALLBACKS))) {
-      links
-          .filter(link -> Files.exists(link.resolve("pom.xml")))
-          .map(Path::getFileName)
-          .forEach(link -> modules.put("stele-fallback-" + link, FALLBACKS + "/" + link));
-    }
-    for (Map.Entry<String, String> module : modules.entrySet()) {
+    for (Map.Entry<String, String> module : MODULES.entrySet()) {
       String name = module.getKey() + "-" + VERSION;
       Path from = ROOT.resolve(module.getValue());
       Path to =
