@@ -125,18 +125,14 @@
     <re2j.version>1.9</re2j.version>
     <bucket4j.version>8.24.0</bucket4j.version>
     <nimbus-jose-jwt.version>10.11.2</nimbus-jose-jwt.version>
-    <!-- The starter supports Boot 3, so it is compiled against these, and against Boot 4's health types. -->
-    <spring-boot.version>3.5.16</spring-boot.version>
-    <spring-framework.version>6.2.19</spring-framework.version>
-    <spring-boot-4.version>4.2.1</spring-boot-4.version>
-    <spring-cloud-commons.version>4.3.3</spring-cloud-commons.version>
-    <reactor.version>3.7.19</reactor.version>
-    <!-- The release trains that tests use with Boot 3.5 and 4. -->
-    <spring-cloud.version>2025.0.3</spring-cloud.version>
-    <spring-cloud-boot-4.version>2026.0.1</spring-cloud-boot-4.version>
-    <spring-integration.version>6.5.10</spring-integration.version>
-    <shedlock.version>6.10.0</shedlock.version>
-    <shedlock-7.version>7.12.0</shedlock-7.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
+    <spring-framework.version>7.1.1</spring-framework.version>
+    <spring-cloud-commons.version>5.1.1</spring-cloud-commons.version>
+    <!-- The release train that has this Spring Cloud Commons. -->
+    <spring-cloud.version>2026.0.1</spring-cloud.version>
+    <reactor.version>3.9.1</reactor.version>
+    <spring-integration.version>7.2.1</spring-integration.version>
+    <shedlock.version>7.13.0</shedlock.version>
     <picocli.version>4.7.7</picocli.version>
     <jspecify.version>1.0.1</jspecify.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
@@ -178,7 +174,9 @@
     <junit-6.version>6.1.3</junit-6.version>
     <older-grpc.version>1.68.0</older-grpc.version>
     <older-protobuf.version>3.25.5</older-protobuf.version>
-    <older-spring-boot.version>3.2.12</older-spring-boot.version>
+    <older-spring-boot.version>4.0.11</older-spring-boot.version>
+    <older-spring-cloud.version>2025.1.0</older-spring-cloud.version>
+    <unsupported-spring-boot.version>3.5.16</unsupported-spring-boot.version>
     <older-slf4j.version>1.7.36</older-slf4j.version>
 
     <!-- What builds -->

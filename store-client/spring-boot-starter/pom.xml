@@ -1,8 +1,8 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!--
-  One jar for Spring Boot 3.5 and 4, compiled against 3.5. It imports no Spring BOM: Maven would download that whenever it
-  reads the module tree, also for the launcher's first build.
+  This module imports no Spring BOM: Maven would download that whenever it reads the module tree, also for the launcher's
+  first build.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
@@ -17,11 +17,13 @@
 
   <artifactId>stele-spring-boot-starter</artifactId>
   <name>Stele: Spring Boot starter</name>
-  <description>Auto-configuration of the Stele client, controllers, electors and an embedded node for Spring Boot 3.5 and 4.</description>
+  <description>Auto-configuration of the Stele client, controllers, electors and an embedded node for Spring Boot 4.</description>
 
   <properties>
     <automatic.module.name>dev.stele.spring</automatic.module.name>
     <nullaway.exempt>spring|spring.test</nullaway.exempt>
+    <!-- Spring's test support needs JUnit 6. No test of this module uses jqwik, which needs JUnit 5. -->
+    <junit.version>${junit-6.version}</junit.version>
   </properties>
 
   <dependencies>
@@ -78,23 +80,17 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator</artifactId>
+      <artifactId>spring-boot-health</artifactId>
       <version>${spring-boot.version}</version>
       <optional>true</optional>
     </dependency>
+    <!-- The compiler reads the annotations of the health types. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-health</artifactId>
-      <version>${spring-boot-4.version}</version>
+      <artifactId>spring-boot-actuator</artifactId>
+      <version>${spring-boot.version}</version>
       <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
-    <!-- The compiler reads the annotations of the health types. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-annotations</artifactId>
@@ -139,7 +135,7 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator-autoconfigure</artifactId>
+      <artifactId>spring-boot-web-server</artifactId>
       <version>${spring-boot.version}</version>
       <scope>test</scope>
     </dependency>
@@ -170,6 +166,11 @@
           <artifactId>jaxb-runtime</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.awaitility</groupId>
@@ -204,21 +205,18 @@
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <forkCount>1</forkCount>
-          <!-- What a Boot 3.5 application has. SpringBootVersionsIT tests the others. -->
+          <!-- What an application has. -->
           <classpathDependencyExcludes>
-            <exclude>org.springframework.boot:spring-boot-health</exclude>
             <exclude>dev.stele:stele-core</exclude>
             <exclude>dev.stele:stele-server</exclude>
           </classpathDependencyExcludes>
           <systemPropertyVariables>
             <stele.version>${project.version}</stele.version>
             <spring-boot.version>${spring-boot.version}</spring-boot.version>
-            <spring-boot-4.version>${spring-boot-4.version}</spring-boot-4.version>
             <spring-cloud.version>${spring-cloud.version}</spring-cloud.version>
-            <spring-cloud-boot-4.version>${spring-cloud-boot-4.version}</spring-cloud-boot-4.version>
             <older-spring-boot.version>${older-spring-boot.version}</older-spring-boot.version>
-            <shedlock.version>${shedlock.version}</shedlock.version>
-            <shedlock-7.version>${shedlock-7.version}</shedlock-7.version>
+            <older-spring-cloud.version>${older-spring-cloud.version}</older-spring-cloud.version>
+            <unsupported-spring-boot.version>${unsupported-spring-boot.version}</unsupported-spring-boot.version>
             <local.repository>${settings.localRepository}</local.repository>
           </systemPropertyVariables>
         </configuration>

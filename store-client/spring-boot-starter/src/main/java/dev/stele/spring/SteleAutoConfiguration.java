@@ -15,6 +15,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.ConfigurableEnvironment;
@@ -78,12 +79,12 @@ public class SteleAutoConfiguration {
   }
 
   @Configuration(proxyBeanMethods = false)
-  @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+  @ConditionalOnClass(HealthIndicator.class)
   @ConditionalOnExpression(HEALTH_ENABLED)
-  static class Boot3Health {
+  static class ClientHealth {
     @Bean
     @ConditionalOnMissingBean(name = "steleHealthIndicator")
-    org.springframework.boot.actuate.health.HealthIndicator steleHealthIndicator(
+    HealthIndicator steleHealthIndicator(
         StoreClient client,
         SteleLifecycle lifecycle,
         SteleProperties properties,
@@ -91,32 +92,7 @@ public class SteleAutoConfiguration {
       return () -> {
         SteleHealth health = SteleHealth.check(client, lifecycle, properties.healthTimeout());
         more.forEach(bean -> bean.addTo(health.details()));
-        return org.springframework.boot.actuate.health.Health.status(health.up() ? "UP" : "DOWN")
-            .withDetails(health.details())
-            .build();
-      };
-    }
-  }
-
-  /** Boot 4 moved the health types to another package. */
-  @Configuration(proxyBeanMethods = false)
-  @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
-  @ConditionalOnExpression(HEALTH_ENABLED)
-  static class Boot4Health {
-    @Bean
-    @ConditionalOnMissingBean(name = "steleHealthIndicator")
-    org.springframework.boot.health.contributor.HealthIndicator steleHealthIndicator(
-        StoreClient client,
-        SteleLifecycle lifecycle,
-        SteleProperties properties,
-        ObjectProvider<HealthDetails> more) {
-      return () -> {
-        SteleHealth health = SteleHealth.check(client, lifecycle, properties.healthTimeout());
-        more.forEach(bean -> bean.addTo(health.details()));
-        return org.springframework.boot.health.contributor.Health.status(
-                health.up() ? "UP" : "DOWN")
-            .withDetails(health.details())
-            .build();
+        return health.toHealth();
       };
     }
   }

@@ -34,6 +34,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.context.properties.bind.BindResult;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
@@ -234,37 +235,13 @@ public class SteleEmbeddedAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+    @ConditionalOnClass(HealthIndicator.class)
     @Conditional(NodeHealthIsWanted.class)
-    static class Boot3Health {
+    static class NodeHealth {
       @Bean
       @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
-      org.springframework.boot.actuate.health.HealthIndicator steleNodeHealthIndicator(
-          SteleNode node, BeanFactory beans) {
-        return () -> {
-          SteleHealth health = health(node, beans);
-          return org.springframework.boot.actuate.health.Health.status(health.up() ? "UP" : "DOWN")
-              .withDetails(health.details())
-              .build();
-        };
-      }
-    }
-
-    @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
-    @Conditional(NodeHealthIsWanted.class)
-    static class Boot4Health {
-      @Bean
-      @ConditionalOnMissingBean(name = "steleNodeHealthIndicator")
-      org.springframework.boot.health.contributor.HealthIndicator steleNodeHealthIndicator(
-          SteleNode node, BeanFactory beans) {
-        return () -> {
-          SteleHealth health = health(node, beans);
-          return org.springframework.boot.health.contributor.Health.status(
-                  health.up() ? "UP" : "DOWN")
-              .withDetails(health.details())
-              .build();
-        };
+      HealthIndicator steleNodeHealthIndicator(SteleNode node, BeanFactory beans) {
+        return () -> health(node, beans).toHealth();
       }
     }
   }

@@ -17,10 +17,12 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.Status;
 
 /**
- * The result of a health check, independent of the Spring Boot version. A standby is healthy, and
- * so is a controller with failing keys: neither means that this process cannot work.
+ * The result of a health check. A standby is healthy, and so is a controller with failing keys:
+ * neither means that this process cannot work.
  *
  * @param up whether the client is connected, all controllers are ready, and no elector is pausing
  *     or ending its term after a failure
@@ -51,6 +53,10 @@ record SteleHealth(boolean up, Map<String, Object> details) {
     details.put("controllers", controllers);
     details.put("electors", electors);
     return new SteleHealth(up, details);
+  }
+
+  Health toHealth() {
+    return Health.status(up ? Status.UP : Status.DOWN).withDetails(details).build();
   }
 
   static ConnectionStatus connection(StoreClient client, Duration timeout) {

@@ -8,8 +8,8 @@ import dev.stele.client.error.UnavailableException;
 import dev.stele.server.testing.LocalCluster;
 import java.time.Duration;
 import org.awaitility.core.ThrowingRunnable;
-import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.StandardEnvironment;
 

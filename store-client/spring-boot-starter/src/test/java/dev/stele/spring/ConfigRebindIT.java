@@ -13,6 +13,7 @@ import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.spring.config.EarlyCloudRebinding;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -36,6 +37,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -408,13 +411,14 @@ final class ConfigRebindIT {
     }
   }
 
-  private void start(String text) {
+  private void start(String text, Class<?>... configurations) {
     put(name, text);
-    app = run();
+    app = run(configurations);
   }
 
-  private ConfigurableApplicationContext run() {
+  private ConfigurableApplicationContext run(Class<?>... configurations) {
     return CloudApplications.of(Application.class, cluster)
+        .sources(configurations)
         .run("--spring.config.import=stele:" + name);
   }
 
@@ -452,7 +456,7 @@ final class ConfigRebindIT {
   @Test
   void aChangeRunsEachSetterOnceAndLeavesWorkInProgressAlone() {
     SETTER_CALLS.clear();
-    start("mailer: {url: a, threads: 2}");
+    start("mailer: {url: a, threads: 2}", EarlyCloudRebinding.class);
     Mailer mailer = app.getBean(Mailer.class);
     mailer.outbox.add("mail");
     mailer.audit.pending.add("event");
@@ -467,12 +471,13 @@ final class ConfigRebindIT {
     assertThat(mailer.workers.isShutdown()).isFalse();
   }
 
-  @Test
-  void aChangeEqualsANewStartAndARefusalLeavesNothing() {
+  @ParameterizedTest
+  @ValueSource(classes = {Application.class, EarlyCloudRebinding.class})
+  void aChangeEqualsANewStartAndARefusalLeavesNothing(Class<?> rebinding) {
     String all =
         "settings: {range.min: 1, tags: [a, b], ranges: {x.min: 1, y.max: 2}, label: l,"
             + " routes: {code: 2, a.b: 3, Up: 4}, extra.max: 5, delay: 1s}";
-    start(all);
+    start(all, rebinding);
     Settings settings = app.getBean(Settings.class);
     for (String text :
         List.of(
@@ -501,7 +506,7 @@ final class ConfigRebindIT {
         left.rows.k: a
         right.rows.k: a
         """;
-    start(all);
+    start(all, EarlyCloudRebinding.class);
     Unusual bean = app.getBean(Unusual.class);
     assertThat(bean.getAllow()).hasToString("a.*");
     ListAppender<ILoggingEvent> log = new ListAppender<>();
@@ -537,6 +542,7 @@ final class ConfigRebindIT {
     put(name, "connection: {token: t, url: u, limit: 1}");
     app =
         CloudApplications.of(AdvisedApplication.class, cluster)
+            .sources(EarlyCloudRebinding.class)
             .run("--spring.config.import=stele:" + name);
     app.getEnvironment()
         .getPropertySources()
@@ -561,7 +567,7 @@ final class ConfigRebindIT {
 
   @Test
   void aMapKeepsTheEntriesThatTheApplicationAdded() {
-    start("settings.ranges.x.min: 1");
+    start("settings.ranges.x.min: 1", EarlyCloudRebinding.class);
     Map<String, Range> ranges = app.getBean(Settings.class).getRanges();
     ranges.put("own", new Range());
     accept("settings.ranges.y.min: 1");

@@ -60,24 +60,12 @@ final class SpringBootVersionsIT {
 
   @ParameterizedTest
   @CsvSource({
-    "spring-boot.version, 3.25.5, 1.68.0, servlet",
-    "spring-boot-4.version, 4.33.0, 1.76.0, servlet",
-    "spring-boot-4.version, 3.25.5, 1.76.0, none",
-    "older-spring-boot.version, 3.25.5, 1.76.0, none"
+    "spring-boot.version, 4.33.0, 1.76.0, servlet",
+    "older-spring-boot.version, 3.25.5, 1.68.0, none"
   })
   void anApplicationPassesItsTestsAndRunsAsAJar(
       String boot, String protobuf, String grpc, String web) throws Exception {
-    project.copy(
-        Path.of("src/test/application"),
-        Map.of(
-            "BOOT",
-            System.getProperty(boot),
-            "PROTOBUF",
-            protobuf,
-            "GRPC",
-            grpc,
-            "STELE",
-            VERSION));
+    copyApplication(boot, protobuf, grpc);
     assertThat(project.build())
         .contains("Tests run: 3, Failures: 0, Errors: 0, Skipped: 0")
         .doesNotContainPattern(
@@ -124,31 +112,57 @@ final class SpringBootVersionsIT {
     }
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "spring-boot.version, spring-cloud.version, shedlock.version",
-    "spring-boot-4.version, spring-cloud-boot-4.version, shedlock-7.version"
-  })
-  void threeInstancesOfTheEmbeddingExampleLoseNothing(String boot, String cloud, String shedLock)
-      throws Exception {
-    runExample(ExampleCluster.class, boot, cloud, shedLock);
+  @Test
+  void anApplicationOnBoot3IsToldToUpgrade() throws Exception {
+    copyApplication("unsupported-spring-boot.version", "3.25.5", "1.68.0");
+    project.build("-Dmaven.test.skip");
+    Process application =
+        project.start(
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            QUICK_JVM,
+            "-jar",
+            "target/application-1.jar",
+            "--stele.endpoints=" + store.endpoints(),
+            "--spring.main.web-application-type=none");
+    try {
+      assertThat(application.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+      assertThat(application.exitValue()).isEqualTo(1);
+      assertThat(project.output())
+          .containsOnlyOnce("upgrade the application to Spring Boot 4")
+          .doesNotContain("NoClassDefFoundError");
+    } finally {
+      application.destroyForcibly();
+    }
+  }
+
+  private void copyApplication(String boot, String protobuf, String grpc) throws IOException {
+    project.copy(
+        Path.of("src/test/application"),
+        Map.of(
+            "BOOT",
+            System.getProperty(boot),
+            "PROTOBUF",
+            protobuf,
+            "GRPC",
+            grpc,
+            "STELE",
+            VERSION));
+  }
+
+  @Test
+  void threeInstancesOfTheEmbeddingExampleLoseNothing() throws Exception {
+    runExample(ExampleCluster.class);
   }
 
   @Test
   void theEmbeddingExampleScalesRestartsAndReplacesAVoter() throws Exception {
-    runExample(
-        ScaledExample.class, "spring-boot.version", "spring-cloud.version", "shedlock.version");
+    runExample(ScaledExample.class);
   }
 
-  private void runExample(Class<?> driver, String boot, String cloud, String shedLock)
-      throws Exception {
+  private void runExample(Class<?> driver) throws Exception {
     assumeTrue(ExampleNetwork.isAvailable(), "needs unshare, ip and user namespaces");
     project.copy(ROOT.resolve("store-client/examples/embedded"), Map.of());
-    project.build(
-        "-Dspring-boot.version=" + System.getProperty(boot),
-        "-Dspring-cloud.version=" + System.getProperty(cloud),
-        "-Dshedlock.version=" + System.getProperty(shedLock),
-        "-Dstele.version=" + VERSION);
+    project.build("-Dstele.version=" + VERSION);
     Process cluster =
         project.start(
             ExampleNetwork.sandboxed(

@@ -70,7 +70,7 @@ final class SpringCloudVersionsIT {
   @ParameterizedTest
   @CsvSource({
     "spring-boot.version, spring-cloud.version",
-    "spring-boot-4.version, spring-cloud-boot-4.version"
+    "older-spring-boot.version, older-spring-cloud.version"
   })
   void anApplicationRefreshesItsConfigurationAndIsDiscovered(String boot, String cloud)
       throws Exception {
@@ -118,12 +118,12 @@ final class SpringCloudVersionsIT {
   }
 
   @Test
-  void theImportWorksOnAnOlderBootWithoutSpringCloud() throws Exception {
+  void theImportWorksWithoutSpringCloud() throws Exception {
     project.copy(
         Path.of("src/test/application"),
         Map.of(
             "BOOT",
-            System.getProperty("older-spring-boot.version"),
+            System.getProperty("spring-boot.version"),
             "PROTOBUF",
             "3.25.5",
             "GRPC",

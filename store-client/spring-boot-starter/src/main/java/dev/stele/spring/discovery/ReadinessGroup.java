@@ -13,6 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.health.actuate.endpoint.HealthEndpoint;
+import org.springframework.boot.health.actuate.endpoint.HealthEndpointGroups;
 import org.springframework.context.ApplicationContext;
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 import org.springframework.util.ClassUtils;
@@ -22,6 +24,8 @@ final class ReadinessGroup {
   private static final Logger LOG = LoggerFactory.getLogger(ReadinessGroup.class);
   private static final String PROPERTY =
       SteleDiscoveryProperties.PREFIX + ".follow-readiness-group";
+  private static final String ENDPOINT =
+      "org.springframework.boot.health.actuate.endpoint.HealthEndpoint";
   private static final String GROUP = "readiness";
   private static final long INTERVAL_SECONDS = 2;
   private static final long TIMEOUT_SECONDS = 5;
@@ -53,14 +57,8 @@ final class ReadinessGroup {
       }
       return null;
     }
-    ClassLoader loader = context.getClassLoader();
-    Supplier<Optional<String>> probe = null;
-    if (ClassUtils.isPresent("org.springframework.boot.actuate.health.HealthEndpoint", loader)) {
-      probe = Boot3.probe(context);
-    } else if (ClassUtils.isPresent(
-        "org.springframework.boot.health.actuate.endpoint.HealthEndpoint", loader)) {
-      probe = Boot4.probe(context);
-    }
+    Supplier<Optional<String>> probe =
+        ClassUtils.isPresent(ENDPOINT, context.getClassLoader()) ? Actuator.probe(context) : null;
     if (probe == null) {
       throw new IllegalStateException(
           PROPERTY
@@ -129,46 +127,11 @@ final class ReadinessGroup {
     return httpCode < 400 ? Optional.empty() : Optional.of("its status is " + status);
   }
 
-  private static final class Boot3 {
+  /** Loaded only if the application has Actuator. */
+  private static final class Actuator {
     static @Nullable Supplier<Optional<String>> probe(ApplicationContext context) {
-      var endpoint =
-          context
-              .getBeanProvider(org.springframework.boot.actuate.health.HealthEndpoint.class)
-              .getIfAvailable();
-      var group =
-          endpoint == null
-              ? null
-              : context
-                  .getBean(org.springframework.boot.actuate.health.HealthEndpointGroups.class)
-                  .get(GROUP);
-      if (endpoint == null || group == null) {
-        return null;
-      }
-      return () -> {
-        var health = endpoint.healthForPath(GROUP);
-        return health == null
-            ? Optional.of("it has no health indicators")
-            : judge(
-                health.getStatus(),
-                group.getHttpCodeStatusMapper().getStatusCode(health.getStatus()));
-      };
-    }
-  }
-
-  private static final class Boot4 {
-    static @Nullable Supplier<Optional<String>> probe(ApplicationContext context) {
-      var endpoint =
-          context
-              .getBeanProvider(
-                  org.springframework.boot.health.actuate.endpoint.HealthEndpoint.class)
-              .getIfAvailable();
-      var group =
-          endpoint == null
-              ? null
-              : context
-                  .getBean(
-                      org.springframework.boot.health.actuate.endpoint.HealthEndpointGroups.class)
-                  .get(GROUP);
+      var endpoint = context.getBeanProvider(HealthEndpoint.class).getIfAvailable();
+      var group = endpoint == null ? null : context.getBean(HealthEndpointGroups.class).get(GROUP);
       if (endpoint == null || group == null) {
         return null;
       }

@@ -50,7 +50,7 @@ public record SteleDiscoveryProperties(
 
   /** Empty without a port. Call it after the web server has started. */
   Optional<Registration> registration(Environment environment, Supplier<String> localHost) {
-    // The web server's event classes differ between Boot 3 and 4, but this property does not.
+    // Unlike the web server's events, this property needs no dependency on a web module.
     int ownPort = port != null ? port : environment.getProperty("local.server.port", int.class, -1);
     if (port == null && ownPort < 0) {
       return Optional.empty();

@@ -15,17 +15,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.dao.CannotAcquireLockException;
+import org.springframework.integration.support.locks.DistributedLock;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * A lock registry for Spring Integration 6 and 7. The lock of a key is the {@link FencedLock} named
- * {@code prefix + key}. It renews itself, and takes memory only while it is in use. Thread-safe.
+ * A lock registry for Spring Integration. The lock of a key is the {@link FencedLock} named {@code
+ * prefix + key}. It renews itself, and takes memory only while it is in use. Thread-safe.
+ *
+ * <p>A TTL that is passed to a {@link DistributedLock} replaces the registry's for that
+ * acquisition. It limits how long the lock outlives a crashed holder, not how long a running one
+ * can hold it. A reentrant call keeps the TTL of the first acquisition.
  *
  * <p>{@code LockRegistryLeaderInitiator} checks its leadership by reentering its lock with a timed
  * {@code tryLock}. That call therefore throws {@link CannotAcquireLockException} in the last third
  * of the TTL, so that a leader that is cut off steps down before another can be elected.
  */
-public final class SteleLockRegistry implements LockRegistry, DisposableBean {
+public final class SteleLockRegistry implements LockRegistry<DistributedLock>, DisposableBean {
   private static final Logger LOG = LoggerFactory.getLogger(SteleLockRegistry.class);
 
   private final HeldLocks held = new HeldLocks();
@@ -56,7 +61,7 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
    *     differ between processes
    */
   @Override
-  public Lock obtain(Object lockKey) {
+  public DistributedLock obtain(Object lockKey) {
     if (!(Objects.requireNonNull(lockKey, "lockKey") instanceof String key)) {
       throw new IllegalArgumentException(
           "the lock key must be a String, but is a " + lockKey.getClass().getName());
@@ -74,7 +79,7 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
     boolean acquires() throws E;
   }
 
-  private final class RegistryLock implements Lock {
+  private final class RegistryLock implements DistributedLock {
     private final FencedLock lock;
     private volatile boolean failing;
 
@@ -84,8 +89,17 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
 
     @Override
     public void lock() {
+      lockUninterruptibly(lock);
+    }
+
+    @Override
+    public void lock(Duration ownTtl) {
+      lockUninterruptibly(store.lock(lock.name(), ownTtl));
+    }
+
+    private void lockUninterruptibly(FencedLock withTtl) {
       acquire(() -> {
-        lock.lock();
+        withTtl.lock();
         return true;
       });
     }
@@ -105,12 +119,21 @@ public final class SteleLockRegistry implements LockRegistry, DisposableBean {
 
     @Override
     public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+      return tryLockWithin(lock, unit.toNanos(time));
+    }
+
+    @Override
+    public boolean tryLock(Duration waitTime, Duration ownTtl) throws InterruptedException {
+      return tryLockWithin(store.lock(lock.name(), ownTtl), TimeUnit.NANOSECONDS.convert(waitTime));
+    }
+
+    private boolean tryLockWithin(FencedLock withTtl, long nanos) throws InterruptedException {
       try {
         if (isInDoubt()) {
           throw new CannotAcquireLockException(
               "the " + lock + " was not renewed for two thirds of its TTL, and is about to expire");
         }
-        boolean acquired = acquire(() -> lock.tryLock(time, unit));
+        boolean acquired = acquire(() -> withTtl.tryLock(nanos, TimeUnit.NANOSECONDS));
         failing = false;
         return acquired;
       } catch (SteleException | LockLostException | CannotAcquireLockException e) {

@@ -11,6 +11,7 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.TestConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
+import org.springframework.integration.support.locks.DistributedLock;
 import org.springframework.integration.support.locks.LockRegistry;
 
 @SpringBootTest(properties = "stele.lock-registry.enabled=true")
@@ -21,7 +22,7 @@ class LeaderTest {
   @TestConfiguration
   static class Election {
     @Bean
-    LockRegistryLeaderInitiator leaderInitiator(LockRegistry locks) {
+    LockRegistryLeaderInitiator leaderInitiator(LockRegistry<DistributedLock> locks) {
       return new LockRegistryLeaderInitiator(locks);
     }
   }

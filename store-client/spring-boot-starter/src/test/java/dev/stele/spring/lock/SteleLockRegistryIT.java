@@ -8,6 +8,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.server.testing.ClientLink;
 import dev.stele.server.testing.StoreExtension;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.integration.leader.Context;
 import org.springframework.integration.leader.DefaultCandidate;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
+import org.springframework.integration.support.locks.DistributedLock;
 
 @Tag("integration")
 final class SteleLockRegistryIT {
@@ -58,6 +60,26 @@ final class SteleLockRegistryIT {
     assertThat(registry.obtain("a")).isEqualTo(registry.obtain("a"));
     assertThatThrownBy(() -> registry.obtain(new Object()))
         .hasMessageContaining("must be a String");
+  }
+
+  @Test
+  void anAcquisitionCanHaveItsOwnTtl() throws InterruptedException {
+    DistributedLock lock = new SteleLockRegistry(first, "locks/", TIMEOUT).obtain("/ttl");
+    DistributedLock elsewhere = new SteleLockRegistry(second, "locks/", TIMEOUT).obtain("/ttl");
+    lock.lock(Duration.ofHours(1));
+    assertThat(lock.tryLock(Duration.ZERO, Duration.ofHours(2))).isTrue();
+    lock.unlock();
+    assertThat(first.lock("locks//ttl").lease().ttl()).isEqualTo(Duration.ofHours(1));
+    assertThat(elsewhere.tryLock(Duration.ofMillis(50), Duration.ofHours(3))).isFalse();
+    lock.unlock();
+
+    assertThat(elsewhere.tryLock(ChronoUnit.FOREVER.getDuration(), Duration.ofHours(3))).isTrue();
+    assertThat(second.lock("locks//ttl").lease().ttl()).isEqualTo(Duration.ofHours(3));
+    elsewhere.unlock();
+    lock.lock();
+    assertThat(first.lock("locks//ttl").lease().ttl()).isEqualTo(TIMEOUT);
+    lock.unlock();
+    assertThatThrownBy(() -> lock.lock(Duration.ofMillis(1))).hasMessageContaining("ttl must be");
   }
 
   @Test
