@@ -177,7 +177,8 @@
     <older-spring-boot.version>4.0.11</older-spring-boot.version>
     <older-spring-cloud.version>2025.1.0</older-spring-cloud.version>
     <unsupported-spring-boot.version>3.5.16</unsupported-spring-boot.version>
-    <older-slf4j.version>1.7.36</older-slf4j.version>
+    <older-slf4j.version>2.0.0</older-slf4j.version>
+    <unsupported-slf4j.version>1.7.36</unsupported-slf4j.version>
 
     <!-- What builds -->
     <protobuf-maven-plugin.version>5.1.14</protobuf-maven-plugin.version>

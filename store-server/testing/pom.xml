@@ -148,6 +148,12 @@
                   <artifactId>slf4j-api</artifactId>
                   <version>${older-slf4j.version}</version>
                 </artifactItem>
+                <artifactItem>
+                  <groupId>org.slf4j</groupId>
+                  <artifactId>slf4j-api</artifactId>
+                  <version>${unsupported-slf4j.version}</version>
+                  <outputDirectory>${project.build.directory}/unsupported</outputDirectory>
+                </artifactItem>
               </artifactItems>
               <outputDirectory>${project.build.directory}/application</outputDirectory>
               <stripVersion>true</stripVersion>

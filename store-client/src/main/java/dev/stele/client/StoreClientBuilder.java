@@ -20,6 +20,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import org.slf4j.Logger;
 
 /** Configures and creates a {@link StoreClient}. Not thread-safe. */
 public final class StoreClientBuilder {
@@ -265,7 +266,8 @@ public final class StoreClientBuilder {
   /**
    * Creates the client. It connects on its first request.
    *
-   * @throws IllegalStateException if no endpoints are set, or a token is set without {@link #tls}
+   * @throws IllegalStateException if no endpoints are set, a token is set without {@link #tls}, or
+   *     the application has SLF4J 1
    */
   public StoreClient build() {
     if (endpoints.isEmpty()) {
@@ -274,6 +276,7 @@ public final class StoreClientBuilder {
     if (token.isPresent() && tls.isEmpty()) {
       throw new IllegalStateException("a token requires TLS: also call tls(…)");
     }
+    requireSlf4j2();
     ClientSettings settings =
         new ClientSettings(
             List.copyOf(endpoints),
@@ -288,6 +291,17 @@ public final class StoreClientBuilder {
             tls,
             token);
     return DefaultStoreClient.open(settings, useProxy, releaseOnClose);
+  }
+
+  /** Otherwise the first warning would fail in a background thread, probably during an outage. */
+  private static void requireSlf4j2() {
+    try {
+      Logger.class.getMethod("atWarn");
+    } catch (NoSuchMethodException e) {
+      throw new IllegalStateException(
+          "stele-client needs SLF4J 2, but the application has SLF4J 1: declare version 2 of org.slf4j:slf4j-api and of your SLF4J provider",
+          e);
+    }
   }
 
   private Executor callbacks() {

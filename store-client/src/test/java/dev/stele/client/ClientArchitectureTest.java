@@ -6,6 +6,7 @@ import static com.tngtech.archunit.core.domain.JavaModifier.PROTECTED;
 import static com.tngtech.archunit.core.domain.JavaModifier.PUBLIC;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noFields;
 
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -26,6 +27,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
 
 /** The client does not depend on the server, and its public API shows only its own types. */
 @AnalyzeClasses(packages = "dev.stele.client", importOptions = DoNotIncludeTests.class)
@@ -117,6 +119,14 @@ final class ClientArchitectureTest {
                   "uses the common pool or the timer of futures",
                   (JavaAccess<?> access) -> SHARED.matcher(access.getName()).matches()))
           .because("the application may block them all, and waiting there runs its tasks");
+
+  @ArchTest
+  static final ArchRule loggersAreLookedUpForEachMessage =
+      noFields()
+          .should()
+          .haveRawType(Logger.class)
+          .because(
+              "the first lookup initializes SLF4J, which is slow and warns without a provider");
 
   private static boolean isPlain(JavaAccess<?> access) {
     return access.getTargetOwner().isEquivalentTo(CompletableFuture.class)

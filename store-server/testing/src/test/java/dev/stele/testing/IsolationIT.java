@@ -57,8 +57,18 @@ final class IsolationIT {
 
   @Test
   void aSecureClusterRunsBesideOldProtobufGrpcAndSlf4j(@TempDir Path temp) throws Exception {
-    List<String> classPath =
-        new ArrayList<>(List.of("target/application/*", "target/test-classes"));
+    assertThat(runApplication(temp, "target/application/*")).contains(DONE);
+  }
+
+  @Test
+  void aNodeRefusesToStartOnSlf4j1(@TempDir Path temp) throws Exception {
+    assertThat(runApplication(temp, "target/unsupported/*"))
+        .contains("stele-embedded needs SLF4J 2")
+        .doesNotContain(DONE, "NoSuchMethodError");
+  }
+
+  private static String runApplication(Path temp, String libraries) throws Exception {
+    List<String> classPath = new ArrayList<>(List.of(libraries, "target/test-classes"));
     for (String type :
         List.of(
             QuietLogs.class.getName(),
@@ -84,8 +94,9 @@ final class IsolationIT {
             .start();
     try {
       boolean exited = process.waitFor(5, TimeUnit.MINUTES);
-      assertThat(Files.readString(output)).contains(DONE);
-      assertThat(exited).isTrue();
+      String printed = Files.readString(output);
+      assertThat(exited).as(printed).isTrue();
+      return printed;
     } finally {
       process.destroyForcibly();
     }

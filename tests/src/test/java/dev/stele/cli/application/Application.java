@@ -9,7 +9,6 @@ import dev.stele.client.Registration;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.Endpoint;
 import dev.stele.client.kind.FactKind;
@@ -42,7 +41,6 @@ public final class Application implements Consumer<String> {
 
   @Override
   public void accept(String endpoints) {
-    Log.of(Application.class).atWarn().addKeyValue("endpoints", endpoints).log("begins");
     CompletableFuture<String> seen = new CompletableFuture<>();
     Endpoint web = new Endpoint("web", "127.0.0.1:9", 1, Map.of());
     try (StoreClient store =

@@ -2,12 +2,14 @@
 package dev.stele.cli.application;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.luben.zstd.Zstd;
 import com.google.common.base.Preconditions;
+import dev.stele.server.testing.FreePorts;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotReader;
 import dev.stele.tls.TlsFiles;
@@ -39,6 +41,8 @@ import org.junit.jupiter.api.Test;
 final class OlderLibrariesIT {
   /** The packaged client and, for the application, older libraries: the build copies them there. */
   private static final Path JARS = Path.of("target", "application");
+
+  private static final Path SLF4J_1 = Path.of("target", "unsupported", "slf4j-api.jar");
 
   private static final String INSIDE = "dev.stele.client.internal.inside.";
 
@@ -79,10 +83,20 @@ final class OlderLibrariesIT {
   }
 
   @Test
-  void slf4j2ApiIsCalledInOnePlace() throws IOException {
-    assertThat(classesWith(Pattern.compile("org/slf4j/spi/LoggingEventBuilder")))
-        .isNotEmpty()
-        .allMatch(name -> name.startsWith("Log"));
+  void aClientRefusesToStartOnSlf4j1() throws Exception {
+    URL[] classPath =
+        Stream.concat(Stream.of(SLF4J_1.toUri().toURL()), Stream.of(classPath()))
+            .toArray(URL[]::new);
+    try (URLClassLoader loader =
+        new URLClassLoader(classPath, ClassLoader.getPlatformClassLoader())) {
+      @SuppressWarnings("unchecked")
+      Consumer<String> program =
+          (Consumer<String>)
+              loader.loadClass(Application.class.getName()).getConstructor().newInstance();
+      assertThatIllegalStateException()
+          .isThrownBy(() -> program.accept("127.0.0.1:" + FreePorts.find()))
+          .withMessageContaining("stele-client needs SLF4J 2");
+    }
   }
 
   private static List<String> classesWith(Pattern pattern) throws IOException {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.embedded.logging;
 
-import java.lang.System.Logger.Level;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
- * A logger of the application's SLF4J, 1.7 or 2. Unless the application configures a level for it,
- * it passes on only warnings and errors of libraries, and only errors where stele-testing is on the
- * class path. It decides for each message, because Spring Boot resets all levels whenever a context
+ * A logger of the application's SLF4J. Unless the application configures a level for it, it passes
+ * on only warnings and errors of libraries, and only errors where stele-testing is on the class
+ * path. It decides for each message, because Spring Boot resets all levels whenever a context
  * starts.
  *
- * <p>The build copies this class into the jar without relocating it, so it has no SLF4J type in its
- * signatures and no nested class.
+ * <p>The build copies this class into the jar without relocating it, so it has no nested class, and
+ * its callers pass each level as {@link Level#toInt}.
  */
 final class ApplicationLogger {
   private static final String LOGBACK = "ch.qos.logback.classic.Logger";
@@ -25,31 +25,31 @@ final class ApplicationLogger {
   private static final String STARTS = "org.apache.ratis.util.LifeCycle";
 
   private final Logger logger;
-  private final Level lowest;
+  private final int lowest;
 
   ApplicationLogger(String name) {
+    requireSlf4j2();
     logger = LoggerFactory.getLogger(name);
     if (IN_TEST || name.equals(STARTS)) {
-      lowest = Level.ERROR;
+      lowest = Level.ERROR.toInt();
     } else {
-      lowest = name.startsWith("dev.stele.") ? Level.ALL : Level.WARNING;
+      lowest = (name.startsWith("dev.stele.") ? Level.TRACE : Level.WARN).toInt();
     }
   }
 
-  boolean isEnabled(Level level) {
-    return isEnabled(logger, level)
-        && (level.getSeverity() >= lowest.getSeverity() || isConfigured(level));
+  private static void requireSlf4j2() {
+    try {
+      Logger.class.getMethod("atWarn");
+    } catch (NoSuchMethodException e) {
+      throw new IllegalStateException(
+          "stele-embedded needs SLF4J 2, but the application has SLF4J 1: declare version 2 of org.slf4j:slf4j-api and of your SLF4J provider",
+          e);
+    }
   }
 
-  private static boolean isEnabled(Logger logger, Level level) {
-    if (level == Level.ERROR) {
-      return logger.isErrorEnabled();
-    } else if (level == Level.WARNING) {
-      return logger.isWarnEnabled();
-    } else if (level == Level.INFO) {
-      return logger.isInfoEnabled();
-    }
-    return level == Level.DEBUG ? logger.isDebugEnabled() : logger.isTraceEnabled();
+  boolean isEnabled(int severity) {
+    Level level = Level.intToLevel(severity);
+    return logger.isEnabledForLevel(level) && (severity >= lowest || isConfigured(level));
   }
 
   /** Whether the logger's level comes from somewhere other than the root logger. */
@@ -57,7 +57,7 @@ final class ApplicationLogger {
     if (!logger.getClass().getName().equals(LOGBACK)) {
       // SLF4J cannot tell, unless the logger is more verbose than the root.
       Logger root = LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
-      return !isEnabled(root, level) || (logger.isDebugEnabled() && !root.isDebugEnabled());
+      return !root.isEnabledForLevel(level) || (logger.isDebugEnabled() && !root.isDebugEnabled());
     }
     String name = logger.getName();
     for (int end = name.length(); end > 0; end = name.lastIndexOf('.', end - 1)) {
@@ -69,17 +69,7 @@ final class ApplicationLogger {
     return false;
   }
 
-  void log(Level level, String message, @Nullable Throwable cause) {
-    if (level == Level.ERROR) {
-      logger.error(message, cause);
-    } else if (level == Level.WARNING) {
-      logger.warn(message, cause);
-    } else if (level == Level.INFO) {
-      logger.info(message, cause);
-    } else if (level == Level.DEBUG) {
-      logger.debug(message, cause);
-    } else {
-      logger.trace(message, cause);
-    }
+  void log(int severity, String message, @Nullable Throwable cause) {
+    logger.atLevel(Level.intToLevel(severity)).setCause(cause).log(message);
   }
 }

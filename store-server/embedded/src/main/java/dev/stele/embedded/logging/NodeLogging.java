@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.embedded.logging;
 
-import java.lang.System.Logger.Level;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.ILoggerFactory;
 import org.slf4j.IMarkerFactory;
 import org.slf4j.Marker;
 import org.slf4j.event.KeyValuePair;
+import org.slf4j.event.Level;
 import org.slf4j.event.LoggingEvent;
 import org.slf4j.helpers.BasicMarkerFactory;
 import org.slf4j.helpers.LegacyAbstractLogger;
@@ -63,27 +63,27 @@ public final class NodeLogging implements SLF4JServiceProvider {
 
     @Override
     public boolean isTraceEnabled() {
-      return target.isEnabled(Level.TRACE);
+      return target.isEnabled(Level.TRACE.toInt());
     }
 
     @Override
     public boolean isDebugEnabled() {
-      return target.isEnabled(Level.DEBUG);
+      return target.isEnabled(Level.DEBUG.toInt());
     }
 
     @Override
     public boolean isInfoEnabled() {
-      return target.isEnabled(Level.INFO);
+      return target.isEnabled(Level.INFO.toInt());
     }
 
     @Override
     public boolean isWarnEnabled() {
-      return target.isEnabled(Level.WARNING);
+      return target.isEnabled(Level.WARN.toInt());
     }
 
     @Override
     public boolean isErrorEnabled() {
-      return target.isEnabled(Level.ERROR);
+      return target.isEnabled(Level.ERROR.toInt());
     }
 
     @Override
@@ -93,12 +93,12 @@ public final class NodeLogging implements SLF4JServiceProvider {
 
     @Override
     protected void handleNormalizedLoggingCall(
-        org.slf4j.event.Level level,
+        Level level,
         @Nullable Marker marker,
         String pattern,
         Object @Nullable [] arguments,
         @Nullable Throwable cause) {
-      target.log(same(level), MessageFormatter.basicArrayFormat(pattern, arguments), cause);
+      target.log(level.toInt(), MessageFormatter.basicArrayFormat(pattern, arguments), cause);
     }
 
     /** The fields follow the message as text, because most log patterns would drop them. */
@@ -115,11 +115,7 @@ public final class NodeLogging implements SLF4JServiceProvider {
           line.append(' ').append(field.key).append('=').append(quote).append(value).append(quote);
         }
       }
-      target.log(same(event.getLevel()), line.toString(), event.getThrowable());
-    }
-
-    private static Level same(org.slf4j.event.Level level) {
-      return level == org.slf4j.event.Level.WARN ? Level.WARNING : Level.valueOf(level.name());
+      target.log(event.getLevel().toInt(), line.toString(), event.getThrowable());
     }
   }
 }
