@@ -18,7 +18,7 @@
     <automatic.module.name>dev.stele.client</automatic.module.name>
     <nullaway.exempt>client|client.(auth|controller|error|informer|internal|internal.background|internal.call<!--
       -->|internal.claim|internal.codec|internal.concurrent|internal.controller|internal.facts|internal.lease<!--
-      -->|internal.log|internal.registry|internal.replica|internal.rollout|internal.transport|internal.watch|kind<!--
+      -->|internal.registry|internal.replica|internal.rollout|internal.transport|internal.watch|kind<!--
       -->|replica|rollout|snapshot)</nullaway.exempt>
     <inside>dev.stele.client.internal.inside</inside>
     <shaded-jar.phase>package</shaded-jar.phase>

@@ -11,18 +11,16 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.check.Names;
 import dev.stele.client.internal.codec.DerivedSchema;
 import dev.stele.client.internal.codec.DerivedSchema.Widened;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.KindPolicy.LeaseLoss;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import org.slf4j.LoggerFactory;
 
 /** Creates a kind, or widens its derived schema; see {@link Facts#declare}. */
 final class KindDeclaration {
-  private static final Log LOG = Log.of(KindDeclaration.class);
-
   private KindDeclaration() {}
 
   /** Reads first, so that a program that may not write policies can declare an existing kind. */
@@ -84,7 +82,8 @@ final class KindDeclaration {
         .put(fact.key(), wider, Expect.unchanged(fact))
         .thenApply(written -> {
           if (!widened.relaxed().isEmpty()) {
-            LOG.atWarn()
+            LoggerFactory.getLogger(KindDeclaration.class)
+                .atWarn()
                 .log(
                     "relaxed the schema of the kind "
                         + kind
@@ -114,7 +113,9 @@ final class KindDeclaration {
           refusal, "the schema rejects this program's type at " + relaxed, kind, wider);
     }
     String problem = "the schema of the kind " + kind + " does not check this program's new fields";
-    LOG.atWarn().log(withAdvice(refusal, problem, kind, wider).getMessage());
+    LoggerFactory.getLogger(KindDeclaration.class)
+        .atWarn()
+        .log(withAdvice(refusal, problem, kind, wider).getMessage());
   }
 
   private static ForbiddenException withAdvice(
@@ -154,7 +155,8 @@ final class KindDeclaration {
       compared = declared.withJsonSchema(stored.jsonSchema());
     }
     if (!explicit(kind, stored).equals(explicit(kind, compared))) {
-      LOG.atWarn()
+      LoggerFactory.getLogger(KindDeclaration.class)
+          .atWarn()
           .log(
               "the kind "
                   + kind
@@ -168,7 +170,8 @@ final class KindDeclaration {
 
   private static void warnOfSchema(String kind, String problem) {
     String step = DerivedSchema.howToReplace(kind);
-    LOG.atWarn()
+    LoggerFactory.getLogger(KindDeclaration.class)
+        .atWarn()
         .log("the schema of the kind " + kind + " " + problem + "; to change that, " + step);
   }
 

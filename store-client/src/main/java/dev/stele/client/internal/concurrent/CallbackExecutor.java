@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.concurrent;
 
-import dev.stele.client.internal.log.Log;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs everything that may call user code, on the user's executor or on the client's own threads.
  * It never rejects a task.
  */
 public final class CallbackExecutor implements Executor {
-  private static final Log LOG = Log.of(CallbackExecutor.class);
-
   /** Set in a {@link Bypass}, and in the callbacks of its requests and timers. */
   private static final ThreadLocal<Boolean> BYPASSING = ThreadLocal.withInitial(() -> false);
 
@@ -123,7 +121,8 @@ public final class CallbackExecutor implements Executor {
     } catch (RuntimeException | Error e) {
       // The executor is shut down or full, but the application may still wait for this callback.
       if (warned.compareAndSet(false, true)) {
-        LOG.atWarn()
+        LoggerFactory.getLogger(CallbackExecutor.class)
+            .atWarn()
             .setCause(e)
             .log("an executor rejected a callback; rejected callbacks run on the client's threads");
       }

@@ -3,7 +3,6 @@ package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
 import dev.stele.client.WatchBuilder;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
@@ -17,10 +16,10 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** The facts that a replica selects, and which snapshots contain all of them. Thread-safe. */
 final class Selection {
-  private static final Log LOG = Log.of(Selection.class);
   private static final String PART = "(partial)";
   private static final String PERMISSIONS = "stele-auth";
 
@@ -94,7 +93,8 @@ final class Selection {
       throw notSelected(prefix);
     }
     if (!namePrefix.isEmpty() && !warned.getAndSet(true)) {
-      LOG.atWarn()
+      LoggerFactory.getLogger(Selection.class)
+          .atWarn()
           .log("a list of " + prefix + " may be incomplete: its cache selects only " + this);
     }
   }

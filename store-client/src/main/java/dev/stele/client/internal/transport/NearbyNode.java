@@ -2,7 +2,6 @@
 package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.DiscoveredNodes.Term;
 import dev.stele.client.internal.transport.DistanceSurvey.Follower;
 import dev.stele.client.internal.transport.DistanceSurvey.Leader;
@@ -11,6 +10,7 @@ import dev.stele.client.internal.transport.DistanceSurvey.Result;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The node that a client's gets and watches prefer because it is clearly closer, if there is one.
@@ -39,8 +39,6 @@ public final class NearbyNode {
 
   /** The moving average follows about this many reads. */
   private static final int AVERAGED_READS = 16;
-
-  private static final Log LOG = Log.of(NearbyNode.class);
 
   private final Endpoints endpoints;
   private final EpochTracker epochs;
@@ -182,7 +180,8 @@ public final class NearbyNode {
       choice = null;
       surveyLater(now, true);
     }
-    LOG.atDebug()
+    LoggerFactory.getLogger(NearbyNode.class)
+        .atDebug()
         .addKeyValue("endpoint", endpoint)
         .log("no longer preferring the nearby node " + endpoint + ": " + why);
   }
@@ -224,7 +223,10 @@ public final class NearbyNode {
         new DistanceSurvey(endpoints, scheduler, epochs.known().header())
             .run()
             .exceptionally(fault -> {
-              LOG.atWarn().setCause(fault).log("cannot measure the distance to the nodes");
+              LoggerFactory.getLogger(NearbyNode.class)
+                  .atWarn()
+                  .setCause(fault)
+                  .log("cannot measure the distance to the nodes");
               return new DistanceSurvey.NoneCloser();
             })
             .thenAccept(result -> surveyed(surveyed, result));
@@ -246,7 +248,8 @@ public final class NearbyNode {
     if (adopt(surveyed, found, result)
         && found != null
         && (before == null || before.endpoint != found.endpoint)) {
-      LOG.atDebug()
+      LoggerFactory.getLogger(NearbyNode.class)
+          .atDebug()
           .addKeyValue("endpoint", found.endpoint)
           .log("preferring the nearby node " + found.endpoint + " for gets and watches");
     }
