@@ -11,9 +11,9 @@
 
   <properties>
     <stele.version>2.0.0-SNAPSHOT</stele.version>
-    <spring-boot.version>3.5.16</spring-boot.version>
-    <spring-cloud.version>2025.0.0</spring-cloud.version>
-    <shedlock.version>6.10.0</shedlock.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
+    <spring-cloud.version>2026.0.1</spring-cloud.version>
+    <shedlock.version>7.13.0</shedlock.version>
     <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -56,7 +56,7 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -87,8 +87,10 @@ final class PublishedPomsTest {
     Document root = pom("");
     Document example = pom("store-client/examples/embedded");
     assertThat(texts(example, "//stele.version")).isEqualTo(texts(root, "/project/version"));
-    assertThat(texts(example, "//spring-boot.version"))
-        .isEqualTo(texts(root, "//spring-boot.version"));
+    for (String library : List.of("spring-boot", "spring-cloud", "shedlock")) {
+      String version = "/project/properties/" + library + ".version";
+      assertThat(texts(example, version)).hasSize(1).isEqualTo(texts(root, version));
+    }
     List<String> rocksDb = texts(root, "//rocksdb.version");
     assertThat(texts(example, "//dependency[artifactId='rocksdbjni']/version")).isEqualTo(rocksDb);
     assertThat(ROOT.resolve("docs/guides/embedding.md")).content().contains(rocksDb.get(0));
