@@ -5,8 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.luben.zstd.Zstd;
 import com.google.common.base.Preconditions;
 import com.google.common.util.concurrent.internal.InternalFutures;
@@ -32,6 +30,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.ObjectMapper;
 
 /** The shaded client is a module, and uses the application's own Jackson, Protobuf and gRPC. */
 @Tag("integration")
@@ -92,11 +92,11 @@ final class ModulePathIT {
     String output =
         run(
             """
-            requires com.fasterxml.jackson.databind;
+            requires tools.jackson.databind;
             requires com.google.protobuf;
             requires com.google.common;
             requires io.grpc;
-            opens app to com.fasterxml.jackson.databind;
+            opens app to tools.jackson.databind;
             """,
             """
             var machine = Kinds.json("machine", Machine.class);
