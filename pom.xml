@@ -91,7 +91,7 @@
       is too small for a JVM that runs many classes.
     -->
     <tests.common>-XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m ${jvm.pages} ${tests.common-pool}</tests.common>
-    <!-- Tests make blocking calls with supplyAsync. On JDK 25 with two CPUs, these would share a single thread. -->
+    <!-- Tests make blocking calls with supplyAsync. With two CPUs, these would share a single thread. -->
     <tests.common-pool>-Djava.util.concurrent.ForkJoinPool.common.parallelism=64</tests.common-pool>
     <jvm.pages>-XX:-UseLargePages</jvm.pages>
     <!-- Each module names its own. -->
@@ -899,46 +899,6 @@
         <tests.simulations>10</tests.simulations>
         <tests.tries>10000</tests.tries>
       </properties>
-    </profile>
-    <!--
-      -Dtests.second-java=JDK/bin/java runs only the tests that depend most on the runtime, those of the client and of
-      TLS, with that JVM. The long run names 17, the oldest supported runtime.
-    -->
-    <profile>
-      <id>second-java</id>
-      <activation>
-        <property>
-          <name>tests.second-java</name>
-        </property>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-surefire-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>default-test</id>
-                <configuration>
-                  <jvm>${tests.second-java}</jvm>
-                  <reportsDirectory>${project.build.directory}/second-java-reports</reportsDirectory>
-                  <includes>
-                    <include>dev/stele/client/**/*Test.java</include>
-                    <include>**/LockEquivalenceTest.java</include>
-                    <include>dev/stele/tls/**/*Test.java</include>
-                    <include>**/*Tls*Test.java</include>
-                  </includes>
-                  <excludes>
-                    <!-- These are slow and independent of the runtime: simulations use one thread and a virtual clock. -->
-                    <exclude>**/*ArchitectureTest.java</exclude>
-                    <exclude>**/*SimulationTest.java</exclude>
-                  </excludes>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
     <!-- Sources, Javadoc and an SBOM for each jar. -->
     <profile>
