@@ -74,6 +74,15 @@
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
     </dependency>
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+    </dependency>
+    <!-- Named here, so that the older annotations of a library's Jackson 2 are not nearer to the application. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-annotations</artifactId>
+    </dependency>
     <!-- For ControllerMeters alone. -->
     <dependency>
       <groupId>io.micrometer</groupId>
@@ -81,14 +90,9 @@
       <optional>true</optional>
     </dependency>
 
-    <!-- Kinds.json uses the application's Jackson, by reflection. -->
+    <!-- Jackson 2, whose annotations Kinds.json must refuse. -->
     <dependency>
-      <groupId>com.fasterxml.jackson.datatype</groupId>
-      <artifactId>jackson-datatype-jsr310</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>tools.jackson.core</groupId>
+      <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
       <scope>test</scope>
     </dependency>
@@ -360,7 +364,7 @@
                   <arg value="--patch-module"/>
                   <arg value="dev.stele.client=${shaded}"/>
                   <arg value="--module-path"/>
-                  <arg path="${dev.stele:stele-snapshot:jar}:${dev.stele:stele-tls:jar}:${com.github.luben:zstd-jni:jar}:${io.grpc:grpc-api:jar}:${io.micrometer:micrometer-commons:jar}:${io.micrometer:micrometer-core:jar}:${io.micrometer:micrometer-observation:jar}:${org.jspecify:jspecify:jar}:${org.slf4j:slf4j-api:jar}"/>
+                  <arg path="${dev.stele:stele-snapshot:jar}:${dev.stele:stele-tls:jar}:${com.github.luben:zstd-jni:jar}:${io.grpc:grpc-api:jar}:${io.micrometer:micrometer-commons:jar}:${io.micrometer:micrometer-core:jar}:${io.micrometer:micrometer-observation:jar}:${org.jspecify:jspecify:jar}:${org.slf4j:slf4j-api:jar}:${tools.jackson.core:jackson-core:jar}:${tools.jackson.core:jackson-databind:jar}:${com.fasterxml.jackson.core:jackson-annotations:jar}"/>
                   <arg file="src/main/module/module-info.java"/>
                 </exec>
                 <exec executable="${java.home}/bin/jar" failonerror="true">

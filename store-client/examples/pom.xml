@@ -29,11 +29,6 @@
       <artifactId>stele-client</artifactId>
       <classifier>plain</classifier>
     </dependency>
-    <!-- For Kinds.json with a class. -->
-    <dependency>
-      <groupId>tools.jackson.core</groupId>
-      <artifactId>jackson-databind</artifactId>
-    </dependency>
 
     <!-- Your project needs only stele-testing. It brings the server once it is packaged, which `mvn test` does not do. -->
     <dependency>

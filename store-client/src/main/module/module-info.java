@@ -9,6 +9,7 @@ module dev.stele.client {
   requires jdk.unsupported;
   requires micrometer.commons;
   requires org.slf4j;
+  requires tools.jackson.databind;
 
   // For dev.stele.snapshot: as an automatic module, it cannot require anything.
   requires com.github.luben.zstd_jni;

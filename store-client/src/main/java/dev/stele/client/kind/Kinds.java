@@ -52,17 +52,17 @@ public final class Kinds {
   }
 
   /**
-   * A kind of your own whose bodies are records or beans, stored as JSON. It uses your
-   * application's Jackson 3 or 2, with the Jackson modules that it finds.
+   * A kind of your own whose bodies are records or beans, stored as JSON. It uses Jackson 3, with
+   * the Jackson 3 modules that it finds.
    *
    * <p>Reading ignores unknown properties, and leaves missing ones null, zero or false. Writing
    * sorts properties and map keys, and formats times as ISO 8601. It omits null properties, and
    * throws an {@link IllegalArgumentException} for a value that would be read back differently. To
    * use a mapper of your own, call {@link #of}.
    *
-   * <p>Each version of Jackson reads what the other wrote. Only Jackson 2 understands annotations
-   * from {@code com.fasterxml.jackson.databind}, such as {@code @JsonNaming}, so a type that has
-   * them uses that version. Replace those annotations before you remove Jackson 2.
+   * <p>It reads the bodies that Jackson 2 wrote. A type with classes or annotations from {@code
+   * com.fasterxml.jackson.databind}, such as {@code @JsonNaming}, is refused: import them from
+   * {@code tools.jackson.databind}.
    *
    * <p><b>Each value is read back before it is written.</b> Unless the copy is equal, by {@code
    * equals} or field by field, the write throws an {@code IllegalArgumentException} that names the
@@ -96,7 +96,8 @@ public final class Kinds {
    * <p><b>Properties and map keys are sorted.</b> Use lists or sorted sets: Stele compares bodies
    * byte by byte to skip redundant writes.
    *
-   * @throws IllegalStateException if the application has no {@code jackson-databind}
+   * @throws IllegalStateException if the type needs Jackson 2, or the application's version of
+   *     {@code jackson-annotations} is too old for Jackson 3
    */
   public static <T> FactKind<T> json(String name, Class<T> type) {
     return new FactKind<>(name, JacksonCodecs.of(name, type));

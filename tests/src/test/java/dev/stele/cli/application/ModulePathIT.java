@@ -33,7 +33,7 @@ import org.slf4j.Logger;
 import tools.jackson.core.JsonParser;
 import tools.jackson.databind.ObjectMapper;
 
-/** The shaded client is a module, and uses the application's own Jackson, Protobuf and gRPC. */
+/** The shaded client is a module, and uses the application's own Protobuf and gRPC. */
 @Tag("integration")
 final class ModulePathIT {
   private static final Path CLIENT = Path.of("target", "application", "stele-client.jar");
@@ -46,7 +46,10 @@ final class ModulePathIT {
           Zstd.class,
           Logger.class,
           Observation.class,
-          KeyValue.class);
+          KeyValue.class,
+          ObjectMapper.class,
+          JsonParser.class,
+          JsonProperty.class);
 
   private static final String PROGRAM =
       """
@@ -92,7 +95,6 @@ final class ModulePathIT {
     String output =
         run(
             """
-            requires tools.jackson.databind;
             requires com.google.protobuf;
             requires com.google.common;
             requires io.grpc;
@@ -106,9 +108,6 @@ final class ModulePathIT {
             GrpcTargets.register();
             System.out.println(io.grpc.NameResolverRegistry.getDefaultRegistry().getProviderForScheme("stele"));
             """,
-            ObjectMapper.class,
-            JsonParser.class,
-            JsonProperty.class,
             Message.class,
             NameResolver.class,
             Preconditions.class,
@@ -118,19 +117,19 @@ final class ModulePathIT {
 
   @Tag("long")
   @Test
-  void thoseLibrariesAreOptional() throws Exception {
+  void thoseLibrariesAreOptionalAndAClosedPackageIsNamed() throws Exception {
     String output =
         run(
             "",
             """
             store(store, Kinds.json("text"), KindPolicy.json(), "1");
             try {
-              Kinds.json("machine", Machine.class);
-            } catch (IllegalStateException e) {
+              Kinds.json("machine", Machine.class).codec().encode(new Machine("eu", 8));
+            } catch (IllegalArgumentException e) {
               System.out.println(e.getMessage());
             }
             """);
-    assertThat(output).contains("text true", "the kind machine needs Jackson");
+    assertThat(output).contains("text true", "to module tools.jackson.databind");
   }
 
   private String run(String directives, String body, Class<?>... libraries) throws Exception {

@@ -17,13 +17,11 @@ public final class DerivedSchema {
 
   private final String kind;
   private final Class<?> type;
-  private final Jackson jackson;
-  private final Jackson.Mapper mapper;
+  private final BodyMapper mapper;
 
-  DerivedSchema(String kind, Class<?> type, Jackson jackson, Jackson.Mapper mapper) {
+  DerivedSchema(String kind, Class<?> type, BodyMapper mapper) {
     this.kind = kind;
     this.type = type;
-    this.jackson = jackson;
     this.mapper = mapper;
   }
 
@@ -56,10 +54,10 @@ public final class DerivedSchema {
 
   public String text() {
     try {
-      Map<String, Object> schema = new TypeSchema(jackson, mapper).derive(type);
+      Map<String, Object> schema = new TypeSchema(mapper).derive(type);
       schema.put(COMMENT, MARK);
       return new String(mapper.write(schema), UTF_8);
-    } catch (ReflectiveOperationException e) {
+    } catch (RuntimeException e) {
       throw failure("derive", e);
     }
   }
@@ -73,24 +71,23 @@ public final class DerivedSchema {
     if (!isDerived(stored) || !isDerived(declared)) {
       return Optional.empty();
     }
+    Map<String, Object> schema = parse(stored);
+    SchemaWidening widening = new SchemaWidening(kind);
+    widening.widen("", schema, parse(declared));
+    String text = schema.equals(parse(stored)) ? stored : new String(mapper.write(schema), UTF_8);
+    return Optional.of(new Widened(text, widening.relaxed(), widening.stricter()));
+  }
+
+  @SuppressWarnings("unchecked") // the names in a JSON object are strings
+  private Map<String, Object> parse(String schema) {
     try {
-      Map<String, Object> schema = parse(stored);
-      SchemaWidening widening = new SchemaWidening(kind);
-      widening.widen("", schema, parse(declared));
-      String text = schema.equals(parse(stored)) ? stored : new String(mapper.write(schema), UTF_8);
-      return Optional.of(new Widened(text, widening.relaxed(), widening.stricter()));
-    } catch (ReflectiveOperationException e) {
+      return mapper.read(schema.getBytes(UTF_8), Map.class);
+    } catch (RuntimeException e) {
       throw failure("widen", e);
     }
   }
 
-  @SuppressWarnings("unchecked") // the names in a JSON object are strings
-  private Map<String, Object> parse(String schema) throws ReflectiveOperationException {
-    return mapper.read(schema.getBytes(UTF_8), Map.class);
-  }
-
-  private IllegalArgumentException failure(String verb, ReflectiveOperationException thrown) {
-    Throwable cause = thrown.getCause() == null ? thrown : thrown.getCause();
+  private IllegalArgumentException failure(String verb, RuntimeException cause) {
     return new IllegalArgumentException(
         "cannot "
             + verb

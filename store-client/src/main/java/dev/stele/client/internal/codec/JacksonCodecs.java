@@ -2,15 +2,12 @@
 package dev.stele.client.internal.codec;
 
 import dev.stele.client.kind.BodyCodec;
-import java.lang.reflect.InvocationTargetException;
-import java.util.List;
-import java.util.Map;
-import java.util.stream.Stream;
+import dev.stele.client.kind.BodyCodec.Decoder;
+import tools.jackson.core.Version;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.json.JsonMapper;
 
-/**
- * Codecs that use the application's Jackson 2 or 3. Reflection keeps Jackson optional, and finds it
- * in the class loader of the application's type.
- */
+/** Codecs that store an application's types as JSON. */
 public final class JacksonCodecs {
 
   private JacksonCodecs() {}
@@ -18,68 +15,68 @@ public final class JacksonCodecs {
   /**
    * Returns the codec of {@code type}.
    *
-   * @throws IllegalStateException if the application has no Jackson
+   * @throws IllegalStateException if the type needs Jackson 2, or Jackson 3 cannot be loaded
    */
   public static <T> BodyCodec<T> of(String kind, Class<T> type) {
-    ClassLoader[] loaders = {
-      type.getClassLoader(),
-      Thread.currentThread().getContextClassLoader(),
-      JacksonCodecs.class.getClassLoader()
-    };
-    for (ClassLoader loader : loaders) {
-      // Version 3 comes first: an application that has both usually has 2 only for a library.
-      List<Jackson> present =
-          Stream.of(new Jackson(Jackson.V3, loader), new Jackson(Jackson.V2, loader))
-              .filter(Jackson::isPresent)
-              .toList();
-      if (!present.isEmpty()) {
-        try {
-          return of(kind, type, present);
-        } catch (ReflectiveOperationException e) {
-          throw new IllegalStateException("cannot set up Jackson for the kind " + kind, e);
-        }
-      }
+    TypeTraits traits = new TypeTraits(type);
+    try {
+      LosslessJson<T> json = new LosslessJson<>(type, traits);
+      // Some annotations are loaded only for the first bean, so a missing one would fail a write.
+      byte[] unused = json.plain().write(Version.unknownVersion());
+      DerivedSchema schema = new DerivedSchema(kind, type, json.plain());
+      Decoder<T> decoder =
+          traits.hasDatabindAnnotations() ? new TwoForms<>(type, traits, json) : json::decode;
+      return new FunctionCodec.Json<>(kind, schema, json::encode, decoder);
+    } catch (LinkageError e) {
+      throw new IllegalStateException(
+          "the kind "
+              + kind
+              + " cannot load Jackson 3: "
+              + e
+              + ". It needs tools.jackson.core:jackson-databind, and"
+              + " com.fasterxml.jackson.core:jackson-annotations 2.23 or newer. If Jackson 2 or a"
+              + " BOM selects older annotations, add that version as a dependency; Jackson 2 also"
+              + " works with it",
+          e);
     }
-    throw new IllegalStateException(
-        "the kind "
-            + kind
-            + " needs Jackson to encode "
-            + type.getName()
-            + ": add the dependency tools.jackson.core:jackson-databind or"
-            + " com.fasterxml.jackson.core:jackson-databind, and require it in your module-info if"
-            + " you have one");
   }
 
-  /** Uses the first of these versions whose own annotations the type has, or else the first. */
-  static <T> BodyCodec<T> of(String kind, Class<T> type, List<Jackson> versions)
-      throws ReflectiveOperationException {
-    TypeTraits traits = new TypeTraits(type);
-    Jackson first = versions.get(0);
-    Jackson chosen =
-        versions.stream().filter(it -> traits.uses(it.databind())).findFirst().orElse(first);
-    LosslessJson<T> json = new LosslessJson<>(type, traits, chosen);
-    DerivedSchema schema = new DerivedSchema(kind, type, chosen, json.plain());
-    if (chosen.equals(first)) {
-      return new FunctionCodec.Json<>(kind, schema, json::encode, json::decode);
+  /**
+   * Also reads the form that a type has without its databind annotations. Release 0.5.0 stored that
+   * form if an application had both versions of Jackson.
+   */
+  private static final class TwoForms<T> implements Decoder<T> {
+    private final Class<T> type;
+    private final LosslessJson<T> json;
+    private final BodyMapper annotated;
+    private final BodyMapper bare;
+
+    TwoForms(Class<T> type, TypeTraits traits, LosslessJson<T> json) {
+      this.type = type;
+      this.json = json;
+      annotated = new BodyMapper(exact(traits));
+      bare =
+          new BodyMapper(exact(traits).annotationIntrospector(new DatabindAnnotations.Ignored()));
     }
-    // Release 0.5.0 wrote such a type with the first version, which ignored its annotations.
-    Map<String, Boolean> exact =
-        Map.of("FAIL_ON_UNKNOWN_PROPERTIES", true, "ACCEPT_FLOAT_AS_INT", false);
-    List<Jackson.Mapper> readers =
-        List.of(chosen.mapper(traits, false, exact), first.mapper(traits, false, exact));
-    return new FunctionCodec.Json<>(
-        kind,
-        schema,
-        json::encode,
-        bytes -> {
-          for (Jackson.Mapper reader : readers) {
-            try {
-              return reader.read(bytes, type);
-            } catch (InvocationTargetException mismatch) {
-              // The last attempt reports the error.
-            }
-          }
-          return json.decode(bytes);
-        });
+
+    private static JsonMapper.Builder exact(TypeTraits traits) {
+      return BodyMapper.builder(traits)
+          .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+          .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT);
+    }
+
+    @Override
+    public T decode(byte[] bytes) {
+      try {
+        T unused = annotated.read(bytes, type);
+      } catch (RuntimeException otherForm) {
+        try {
+          return bare.read(bytes, type);
+        } catch (RuntimeException neither) {
+          // The body has unknown properties, or the next attempt reports the error.
+        }
+      }
+      return json.decode(bytes);
+    }
   }
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.codec;
 
-import java.lang.reflect.InvocationTargetException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Reads JSON without truncating a number or emptying a collection. A getter without a field of its
@@ -23,13 +25,18 @@ final class JsonReader<T> {
    *
    * @param strict omits nulls, and reads no decimal into an integer
    */
-  record Mappers(Jackson.Mapper strict, Jackson.Mapper plain) {
-    static Mappers of(Jackson jackson, TypeTraits traits, boolean fillsGetters)
-        throws ReflectiveOperationException {
-      String getters = "USE_GETTERS_AS_SETTERS";
+  record Mappers(BodyMapper strict, BodyMapper plain) {
+    static Mappers of(TypeTraits traits, boolean fillsGetters) {
       return new Mappers(
-          jackson.mapper(traits, true, Map.of(getters, fillsGetters, "ACCEPT_FLOAT_AS_INT", false)),
-          jackson.mapper(traits, false, Map.of(getters, fillsGetters)));
+          new BodyMapper(
+              BodyMapper.omittingNulls(builder(traits, fillsGetters))
+                  .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)),
+          new BodyMapper(builder(traits, fillsGetters)));
+    }
+
+    private static JsonMapper.Builder builder(TypeTraits traits, boolean fillsGetters) {
+      return BodyMapper.builder(traits)
+          .configure(MapperFeature.USE_GETTERS_AS_SETTERS, fillsGetters);
     }
   }
 
@@ -40,7 +47,7 @@ final class JsonReader<T> {
     this.throughGetters = throughGetters;
   }
 
-  T read(byte[] bytes) throws ReflectiveOperationException {
+  T read(byte[] bytes) {
     if (throughGetters == null) {
       return read(direct, bytes);
     }
@@ -49,7 +56,7 @@ final class JsonReader<T> {
     try {
       value = read(direct, bytes);
       again = untyped(value);
-    } catch (InvocationTargetException incomplete) {
+    } catch (RuntimeException incomplete) {
       return read(throughGetters, bytes);
     }
     Object stored = direct.plain().read(bytes, Object.class);
@@ -62,12 +69,12 @@ final class JsonReader<T> {
     try {
       T filled = read(throughGetters, bytes);
       return repeats(untyped(filled), stored) ? value : filled;
-    } catch (InvocationTargetException derived) {
+    } catch (RuntimeException derived) {
       return value;
     }
   }
 
-  private Object untyped(T value) throws ReflectiveOperationException {
+  private Object untyped(T value) {
     return direct.plain().read(direct.plain().write(value), Object.class);
   }
 
@@ -82,11 +89,11 @@ final class JsonReader<T> {
             || IntStream.range(0, list.size()).anyMatch(i -> repeats(list.get(i), all.get(i))));
   }
 
-  private T read(Mappers mappers, byte[] bytes) throws ReflectiveOperationException {
-    Jackson.Mapper plain = mappers.plain();
+  private T read(Mappers mappers, byte[] bytes) {
+    BodyMapper plain = mappers.plain();
     try {
       return mappers.strict().read(bytes, type);
-    } catch (InvocationTargetException e) {
+    } catch (RuntimeException e) {
       // Jackson rejects 2.0 like 1.5, although an integer can hold it.
       T unused =
           mappers

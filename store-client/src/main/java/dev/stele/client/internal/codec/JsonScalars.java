@@ -3,7 +3,6 @@ package dev.stele.client.internal.codec;
 
 import java.math.BigDecimal;
 import java.math.BigInteger;
-import java.time.Month;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -45,11 +44,6 @@ final class JsonScalars {
     // Java writes 0.0001 as 1.0E-4, so the scales can differ although no digit is lost.
     boolean same = PADDED.matcher(text).matches() ? kept.equals(exact) : kept.compareTo(exact) == 0;
     return same ? rounded : exact;
-  }
-
-  /** By default, Jackson 2 writes the name, and Jackson 3 a number from 1 to 12. */
-  static Month month(String text) {
-    return INTEGER.matcher(text).matches() ? Month.of(Integer.parseInt(text)) : Month.valueOf(text);
   }
 
   /** Reads a language tag, or the form of {@link Locale#toString}, such as {@code zh_TW_#Hant}. */

@@ -40,10 +40,7 @@ final class LibraryValues {
     if (value instanceof Pattern one && copy instanceof Pattern other) {
       return one.flags() == other.flags();
     }
-    String name = value.getClass().getName();
-    if (name.startsWith(Jackson.V2)
-        || name.startsWith(Jackson.V3)
-        || value.getClass() == Object.class) {
+    if (TypeTraits.isDatabind(value.getClass()) || value.getClass() == Object.class) {
       // A tree is nothing but its JSON.
       return !(copy instanceof String);
     }

@@ -2,7 +2,6 @@
 package dev.stele.client.internal.codec;
 
 import dev.stele.client.internal.codec.JsonReader.Mappers;
-import java.lang.reflect.InvocationTargetException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -11,22 +10,20 @@ import org.jspecify.annotations.Nullable;
  */
 final class LosslessJson<T> {
   private final Class<T> type;
-  private final Jackson.Mapper strict;
-  private final Jackson.Mapper plain;
+  private final BodyMapper strict;
+  private final BodyMapper plain;
   private final JsonReader<T> reader;
 
-  LosslessJson(Class<T> type, TypeTraits traits, Jackson jackson)
-      throws ReflectiveOperationException {
-    Mappers direct = Mappers.of(jackson, traits, false);
+  LosslessJson(Class<T> type, TypeTraits traits) {
+    Mappers direct = Mappers.of(traits, false);
     this.type = type;
     this.strict = direct.strict();
     this.plain = direct.plain();
     this.reader =
-        new JsonReader<>(
-            type, direct, traits.hasHiddenState() ? Mappers.of(jackson, traits, true) : null);
+        new JsonReader<>(type, direct, traits.hasHiddenState() ? Mappers.of(traits, true) : null);
   }
 
-  Jackson.Mapper plain() {
+  BodyMapper plain() {
     return plain;
   }
 
@@ -34,7 +31,7 @@ final class LosslessJson<T> {
   byte[] encode(T body) throws ReflectiveOperationException {
     String problem = null;
     for (boolean nullIsEmpty : new boolean[] {false, true}) {
-      for (Jackson.Mapper mapper : List.of(strict, plain)) {
+      for (BodyMapper mapper : List.of(strict, plain)) {
         byte[] bytes = mapper.write(body);
         problem = problem(body, bytes, new RoundTrip(plain, nullIsEmpty));
         if (problem == null) {
@@ -50,11 +47,11 @@ final class LosslessJson<T> {
     T copy;
     try {
       copy = decode(bytes);
-    } catch (InvocationTargetException e) {
+    } catch (RuntimeException e) {
       return type.getName()
           + " cannot be read back. A class needs a default constructor or @JsonCreator, an"
           + " interface needs @JsonTypeInfo and @JsonSubTypes, and a getter of a derived collection may need @JsonIgnore: "
-          + e.getCause();
+          + e;
     }
     if (body.equals(copy)) {
       return null;
@@ -69,7 +66,7 @@ final class LosslessJson<T> {
             + " store it as a String, or exclude it with transient or @JsonIgnore";
   }
 
-  T decode(byte[] bytes) throws ReflectiveOperationException {
+  T decode(byte[] bytes) {
     return reader.read(bytes);
   }
 }

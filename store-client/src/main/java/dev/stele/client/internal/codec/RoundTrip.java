@@ -4,7 +4,6 @@ package dev.stele.client.internal.codec;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
-import java.lang.reflect.InvocationTargetException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -52,11 +51,11 @@ final class RoundTrip {
         }
       };
 
-  private final Jackson.Mapper mapper;
+  private final BodyMapper mapper;
   private final boolean nullIsEmpty;
   private final Set<Object> ancestors = Collections.newSetFromMap(new IdentityHashMap<>());
 
-  RoundTrip(Jackson.Mapper mapper, boolean nullIsEmpty) {
+  RoundTrip(BodyMapper mapper, boolean nullIsEmpty) {
     this.mapper = mapper;
     this.nullIsEmpty = nullIsEmpty;
   }
@@ -77,12 +76,12 @@ final class RoundTrip {
     }
   }
 
-  private boolean isEmpty(Object value) throws ReflectiveOperationException {
+  private boolean isEmpty(Object value) {
     return (TypeTraits.isLibrary(value.getClass()) || value instanceof Object[])
         && Set.of("null", "[]", "{}", "\"\"").contains(json(value));
   }
 
-  private String json(Object value) throws ReflectiveOperationException {
+  private String json(Object value) {
     return new String(mapper.write(value), StandardCharsets.UTF_8);
   }
 
@@ -124,13 +123,13 @@ final class RoundTrip {
     }
     try {
       return Objects.equals(untyped(value), untyped(copy));
-    } catch (InvocationTargetException noJson) {
+    } catch (RuntimeException noJson) {
       // An object without JSON and without equals, such as an executor, is no data.
       return value.getClass() == copy.getClass() && !LibraryValues.hasEquals(value);
     }
   }
 
-  private @Nullable Object untyped(Object value) throws ReflectiveOperationException {
+  private @Nullable Object untyped(Object value) {
     return JsonScalars.withIntegers(mapper.read(mapper.write(value), Object.class));
   }
 

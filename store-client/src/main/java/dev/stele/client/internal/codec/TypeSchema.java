@@ -1,8 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.codec;
 
-import static dev.stele.client.internal.codec.Jackson.call;
-
+import com.fasterxml.jackson.annotation.JsonFilter;
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonIdentityInfo;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonInclude.Include;
+import com.fasterxml.jackson.annotation.JsonIncludeProperties;
+import com.fasterxml.jackson.annotation.JsonRawValue;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
@@ -18,6 +25,7 @@ import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
@@ -27,6 +35,15 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.annotation.JsonSerialize;
+import tools.jackson.databind.ser.AnyGetterWriter;
+import tools.jackson.databind.ser.BeanPropertyWriter;
+import tools.jackson.databind.ser.BeanSerializer;
+import tools.jackson.databind.ser.PropertyWriter;
+import tools.jackson.databind.ser.UnrolledBeanSerializer;
 
 /**
  * Derives a JSON Schema from the serializers that write a type, so that both agree on names and
@@ -86,51 +103,47 @@ final class TypeSchema {
       Set.of(Optional.class, OptionalInt.class, OptionalLong.class, OptionalDouble.class);
 
   /** On a property, these annotations can change the form of its value. */
-  private static final List<String> CUSTOM_FORMS =
+  private static final List<Class<? extends Annotation>> CUSTOM_FORMS =
       List.of(
-          "JsonFilter",
-          "JsonFormat",
-          "JsonIdentityInfo",
-          "JsonIgnoreProperties",
-          "JsonIncludeProperties",
-          "JsonRawValue",
-          "JsonSerialize",
-          "JsonTypeInfo");
+          JsonFilter.class,
+          JsonFormat.class,
+          JsonIdentityInfo.class,
+          JsonIgnoreProperties.class,
+          JsonIncludeProperties.class,
+          JsonRawValue.class,
+          JsonSerialize.class,
+          JsonTypeInfo.class);
 
-  private final Jackson jackson;
-  private final Jackson.Mapper mapper;
-  private final Object serializers;
+  private final BodyMapper mapper;
+  private final SerializationContext serializers;
 
   /** The classes that contain the current one. A recursive type is checked until it recurs. */
   private final Set<Class<?>> enclosing = new HashSet<>();
 
-  TypeSchema(Jackson jackson, Jackson.Mapper mapper) throws ReflectiveOperationException {
-    this.jackson = jackson;
+  TypeSchema(BodyMapper mapper) {
     this.mapper = mapper;
-    this.serializers = jackson.serializers(mapper);
+    this.serializers = mapper.serializers();
   }
 
-  Map<String, Object> derive(Class<?> type) throws ReflectiveOperationException {
-    return schema(call(serializers, "constructType", type));
+  Map<String, Object> derive(Class<?> type) {
+    return schema(serializers.constructType(type));
   }
 
-  /** {@code type} is Jackson's {@code JavaType}. */
-  private Map<String, Object> schema(Object type) throws ReflectiveOperationException {
-    Class<?> raw = (Class<?>) call(type, "getRawClass");
+  private Map<String, Object> schema(JavaType type) {
+    Class<?> raw = type.getRawClass();
     if (raw == Optional.class) {
-      return element(call(type, "containedTypeOrUnknown", 0));
+      return element(type.containedTypeOrUnknown(0));
     }
     Map<String, Object> schema = new TreeMap<>();
-    Object serializer = call(serializers, "findPrimaryPropertySerializer", type, null);
-    if (call(serializers, "findTypeSerializer", type) != null
-        || (boolean) call(serializer, "usesObjectId")) {
+    ValueSerializer<?> serializer = serializers.findPrimaryPropertySerializer(type, null);
+    if (serializers.findTypeSerializer(type) != null || serializer.usesObjectId()) {
       return schema;
     }
-    String form = serializer.getClass().getSimpleName();
-    Object content = call(type, "getContentType");
-    if (form.equals("BeanSerializer") || form.equals("UnrolledBeanSerializer")) {
+    Class<?> form = serializer.getClass();
+    JavaType content = type.getContentType();
+    if (form == BeanSerializer.class || form == UnrolledBeanSerializer.class) {
       if (enclosing.add(raw)) {
-        addProperties(schema, (Iterator<?>) call(serializer, "properties"));
+        addProperties(schema, serializer.properties());
         enclosing.remove(raw);
       }
     } else if (raw.isEnum()) {
@@ -152,7 +165,7 @@ final class TypeSchema {
     return schema;
   }
 
-  /** Jackson writes a {@code Year} as a string or a number, depending on its version. */
+  /** A stored {@code Year} may be a string or a number. */
   private static @Nullable String scalar(Class<?> raw) {
     if (raw.getPackageName().equals("java.time") && !raw.isArray() && raw != Year.class) {
       return "string";
@@ -163,39 +176,37 @@ final class TypeSchema {
         .orElse(null);
   }
 
-  private Map<String, Object> element(Object type) throws ReflectiveOperationException {
+  private Map<String, Object> element(JavaType type) {
     Map<String, Object> schema = schema(type);
-    if (!(boolean) call(type, "isPrimitive")) {
+    if (!type.isPrimitive()) {
       SchemaWidening.allowNull(schema);
     }
     return schema;
   }
 
-  private void addConstants(Map<String, Object> schema, Class<?> type)
-      throws ReflectiveOperationException {
+  private void addConstants(Map<String, Object> schema, Class<?> type) {
     List<?> written = mapper.read(mapper.write(type.getEnumConstants()), List.class);
     if (!written.isEmpty() && written.stream().allMatch(String.class::isInstance)) {
       schema.putAll(Map.of("type", "string", "enum", written.stream().distinct().toList()));
     }
   }
 
-  private void addProperties(Map<String, Object> schema, Iterator<?> writers)
-      throws ReflectiveOperationException {
+  private void addProperties(Map<String, Object> schema, Iterator<PropertyWriter> writers) {
     Map<String, Object> properties = new TreeMap<>();
     List<String> required = new ArrayList<>();
     while (writers.hasNext()) {
-      Object writer = writers.next();
-      Object accessor = call(call(writer, "getMember"), "getMember");
-      Field field = accessor instanceof Member member ? field(member) : null;
-      // Derived properties are not read, and the others do not appear under their own names.
-      if (field == null
-          || (boolean) call(writer, "isUnwrapping")
-          || writer.getClass().getSimpleName().equals("AnyGetterWriter")) {
+      if (!(writers.next() instanceof BeanPropertyWriter writer)) {
         continue;
       }
-      String name = (String) call(writer, "getName");
+      Member accessor = writer.getMember().getMember();
+      Field field = accessor == null ? null : field(accessor);
+      // Derived properties are not read, and the others do not appear under their own names.
+      if (field == null || writer.isUnwrapping() || writer instanceof AnyGetterWriter) {
+        continue;
+      }
+      String name = writer.getName();
       Map<String, Object> property =
-          hasCustomForm(writer) ? new TreeMap<>() : schema(call(writer, "getType"));
+          hasCustomForm(writer) ? new TreeMap<>() : schema(writer.getType());
       if (isNullable(field)
           || (accessor instanceof Method getter && isNullable(getter))
           || mayBeOmitted(writer, field)) {
@@ -226,13 +237,8 @@ final class TypeSchema {
     return null;
   }
 
-  private boolean hasCustomForm(Object writer) throws ReflectiveOperationException {
-    for (String name : CUSTOM_FORMS) {
-      if (call(writer, "getAnnotation", jackson.annotation(name)) != null) {
-        return true;
-      }
-    }
-    return false;
+  private static boolean hasCustomForm(BeanPropertyWriter writer) {
+    return CUSTOM_FORMS.stream().anyMatch(type -> writer.getAnnotation(type) != null);
   }
 
   private static boolean isNullable(Field field) {
@@ -251,17 +257,17 @@ final class TypeSchema {
         .anyMatch(it -> it.annotationType().getSimpleName().equals("Nullable"));
   }
 
-  private boolean mayBeOmitted(Object writer, Field field) throws ReflectiveOperationException {
-    Class<?> include = jackson.annotation("JsonInclude");
-    for (String scope : List.of("getAnnotation", "getContextAnnotation")) {
-      if (call(writer, scope, include) instanceof Annotation annotation) {
-        String rule = String.valueOf(TypeTraits.element(annotation, "value"));
-        if (!rule.equals("USE_DEFAULTS")) {
-          boolean keepsPrimitives = !rule.equals("NON_DEFAULT") && !rule.equals("CUSTOM");
-          return !rule.equals("ALWAYS") && !(keepsPrimitives && field.getType().isPrimitive());
-        }
-      }
-    }
-    return false;
+  private static boolean mayBeOmitted(BeanPropertyWriter writer, Field field) {
+    Include rule =
+        Stream.of(
+                writer.getAnnotation(JsonInclude.class),
+                writer.getContextAnnotation(JsonInclude.class))
+            .filter(Objects::nonNull)
+            .map(JsonInclude::value)
+            .filter(it -> it != Include.USE_DEFAULTS)
+            .findFirst()
+            .orElse(Include.ALWAYS);
+    boolean keepsPrimitives = rule != Include.NON_DEFAULT && rule != Include.CUSTOM;
+    return rule != Include.ALWAYS && !(keepsPrimitives && field.getType().isPrimitive());
   }
 }

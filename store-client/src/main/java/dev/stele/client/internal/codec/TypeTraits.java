@@ -10,6 +10,7 @@ import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.lang.reflect.WildcardType;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -18,21 +19,30 @@ import org.jspecify.annotations.Nullable;
 
 /** What a type, and the types that it contains, need from Jackson. */
 final class TypeTraits {
+  private static final String DATABIND = "tools.jackson.databind.";
+  private static final String OLD_DATABIND = "com.fasterxml.jackson.databind.";
   private static final Pattern ACRONYM = Pattern.compile("(get|is|set)\\p{Lu}{2}.*");
 
   private final Set<Type> seen = new HashSet<>();
-  private final Set<String> libraryTypes = new HashSet<>();
+  private final Class<?> root;
+  private boolean databindAnnotations;
   private boolean acronyms;
   private boolean hiddenState;
-  private boolean formatsMonths;
 
   TypeTraits(Class<?> root) {
+    this.root = root;
     visit(root);
   }
 
-  /** Whether it has annotations or classes that only this Jackson understands. */
-  boolean uses(String databind) {
-    return libraryTypes.stream().anyMatch(name -> name.startsWith(databind));
+  /** Where to look for Jackson's modules. */
+  @Nullable ClassLoader loader() {
+    return root.getClassLoader() == null
+        ? Thread.currentThread().getContextClassLoader()
+        : root.getClassLoader();
+  }
+
+  boolean hasDatabindAnnotations() {
+    return databindAnnotations;
   }
 
   /** Jackson 2 names the property of {@code getURL()} "url", and Jackson 3 "URL". */
@@ -63,19 +73,35 @@ final class TypeTraits {
                 .noneMatch(it -> it.getName().equalsIgnoreCase("get" + field.getName())));
   }
 
-  boolean formatsMonths() {
-    return formatsMonths;
-  }
-
   /**
    * Whether a class belongs to the JDK or Jackson, so that its fields say nothing about its JSON.
    */
   static boolean isLibrary(Class<?> type) {
     ClassLoader loader = type.getClassLoader();
-    return loader == null
-        || loader == ClassLoader.getPlatformClassLoader()
-        || type.getName().startsWith(Jackson.V2)
-        || type.getName().startsWith(Jackson.V3);
+    return loader == null || loader == ClassLoader.getPlatformClassLoader() || isDatabind(type);
+  }
+
+  static boolean isDatabind(Class<?> type) {
+    return type.getName().startsWith(DATABIND);
+  }
+
+  /**
+   * Refuses the classes and annotations of Jackson 2's databind, unless Jackson 3's are beside
+   * them. Jackson 3 would ignore them, and read stored fields as absent.
+   */
+  static void refuseJackson2(Object place, List<Class<?>> used) {
+    for (Class<?> type : used) {
+      if (type.getName().startsWith(OLD_DATABIND)) {
+        String successor = type.getName().replace(OLD_DATABIND, DATABIND);
+        if (used.stream().noneMatch(it -> it.getName().equals(successor))) {
+          throw new IllegalStateException(
+              place
+                  + " uses "
+                  + type.getName()
+                  + " of Jackson 2, but Kinds.json uses Jackson 3. Import it from tools.jackson.databind instead, or pass your own mapper's functions to Kinds.of");
+        }
+      }
+    }
   }
 
   static boolean isState(Field field) {
@@ -103,16 +129,15 @@ final class TypeTraits {
       visit(wildcard.getUpperBounds()[0]);
     } else if (type instanceof Class<?> plain) {
       visit(plain.getComponentType());
-      if (isLibrary(plain)) {
-        libraryTypes.add(plain.getName());
-      } else {
+      refuseJackson2(root, List.of(plain));
+      if (!isLibrary(plain)) {
         visitMembers(plain);
       }
     }
   }
 
   private void visitMembers(Class<?> type) {
-    visitAnnotations(type, type);
+    visitAnnotations(type);
     visit(type.getGenericSuperclass());
     Stream.of(type.getGenericInterfaces()).forEach(this::visit);
     if (type.isSealed()) {
@@ -121,22 +146,23 @@ final class TypeTraits {
     for (Field field : type.getDeclaredFields()) {
       hiddenState |= isHidden(field);
       if (isState(field) && !RoundTrip.isIgnored(field)) {
-        visitAnnotations(field, field.getGenericType());
+        visitAnnotations(field);
         visit(field.getGenericType());
       }
     }
     for (Method method : type.getDeclaredMethods()) {
-      visitAnnotations(method, method.getGenericReturnType());
+      visitAnnotations(method);
       acronyms |= ACRONYM.matcher(method.getName()).matches();
     }
   }
 
-  private void visitAnnotations(AnnotatedElement member, Type type) {
+  private void visitAnnotations(AnnotatedElement member) {
+    refuseJackson2(
+        member,
+        Stream.of(member.getAnnotations()).<Class<?>>map(Annotation::annotationType).toList());
     for (Annotation annotation : member.getAnnotations()) {
       String name = annotation.annotationType().getName();
-      libraryTypes.add(name);
-      formatsMonths |=
-          name.endsWith(".JsonFormat") && type.getTypeName().matches(".*java\\.time\\.Month\\b.*");
+      databindAnnotations |= isDatabind(annotation.annotationType());
       if (name.endsWith(".JsonSubTypes")
           && element(annotation, "value") instanceof Annotation[] subtypes) {
         Stream.of(subtypes).forEach(subtype -> visit((Type) element(subtype, "value")));

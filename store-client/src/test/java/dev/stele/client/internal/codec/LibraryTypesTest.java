@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.net.HostAndPort;
 import com.google.common.primitives.UnsignedLong;
 import dev.stele.client.kind.BodyCodec;
+import dev.stele.client.kind.Kinds;
 import java.io.File;
 import java.lang.reflect.Field;
 import java.math.BigDecimal;
@@ -40,8 +41,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Test;
 
 /** A value of the JDK or a library reads back equal, or is refused. */
 @SuppressWarnings({"JavaUtilDate", "UnnecessaryStringBuilder"}) // applications store such values
@@ -136,14 +136,13 @@ final class LibraryTypesTest {
         UnsignedLong.MAX_VALUE);
   }
 
-  private static <T> BodyCodec<T> codec(Class<T> type, String jackson) throws Exception {
-    return JacksonCodecs.of("k", type, List.of(new Jackson(jackson, type.getClassLoader())));
+  private static <T> BodyCodec<T> codec(Class<T> type) {
+    return Kinds.json("k", type).codec();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void eachValueInEachFieldThatCanHoldIt(String jackson) throws Exception {
-    BodyCodec<Fields> codec = codec(Fields.class, jackson);
+  @Test
+  void eachValueInEachFieldThatCanHoldIt() throws Exception {
+    BodyCodec<Fields> codec = codec(Fields.class);
     for (Field field : Fields.class.getFields()) {
       for (Object value : supported()) {
         check(codec, field, value, field.getType() == Object.class);
@@ -186,10 +185,9 @@ final class LibraryTypesTest {
     return LibraryValues.hasEquals(value) ? value : value.toString();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void containersDoNotHideAChange(String jackson) throws Exception {
-    BodyCodec<Nested> codec = codec(Nested.class, jackson);
+  @Test
+  void containersDoNotHideAChange() throws Exception {
+    BodyCodec<Nested> codec = codec(Nested.class);
     Path path = Path.of("a");
     for (Nested nested :
         List.of(
@@ -200,22 +198,19 @@ final class LibraryTypesTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void keysWithoutAnOrderAreSortedByTheirText(String jackson) throws Exception {
-    BodyCodec<Prices> codec = codec(Prices.class, jackson);
+  @Test
+  void keysWithoutAnOrderAreSortedByTheirText() throws Exception {
+    BodyCodec<Prices> codec = codec(Prices.class);
     Prices whole = new Prices(Map.of(Locale.US, BigDecimal.ONE, Locale.GERMANY, BigDecimal.TEN));
-    // Jackson 3.3 writes these keys as language tags.
-    assertThat(codec.encode(whole)).asString(UTF_8).containsPattern("de[_-]DE.*en[_-]US");
+    assertThat(codec.encode(whole)).asString(UTF_8).containsPattern("de_DE.*en_US");
     Prices small =
         new Prices(Map.of(Locale.US, new BigDecimal("0.0001"), Locale.UK, BigDecimal.TEN));
     assertThat(codec.decode(codec.encode(small))).isEqualTo(small);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void anUntypedDecimalIsADoubleInAnyNotation(String jackson) throws Exception {
-    BodyCodec<Untyped> codec = codec(Untyped.class, jackson);
+  @Test
+  void anUntypedDecimalIsADoubleInAnyNotation() throws Exception {
+    BodyCodec<Untyped> codec = codec(Untyped.class);
     for (String text :
         List.of(
             "0.0001", "-0.00025", "1e-07", "1e3", "1e+21", "12345678.0", "10000000.5", "-0.0")) {

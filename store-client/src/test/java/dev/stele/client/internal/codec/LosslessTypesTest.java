@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.codec;
 
-import static dev.stele.client.internal.codec.Jackson.V2;
-import static dev.stele.client.internal.codec.Jackson.V3;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,9 +10,8 @@ import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import com.fasterxml.jackson.databind.PropertyNamingStrategies;
-import com.fasterxml.jackson.databind.annotation.JsonNaming;
 import dev.stele.client.kind.BodyCodec;
+import dev.stele.client.kind.Kinds;
 import dev.stele.testsupport.Seeds;
 import java.math.BigDecimal;
 import java.math.BigInteger;
@@ -42,16 +39,14 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.PropertyNamingStrategies;
+import tools.jackson.databind.annotation.JsonNaming;
 
-/** A value that one Jackson writes is the value that either reads, or else it is refused. */
+/** A value reads back as it was written, or else it is refused. */
 final class LosslessTypesTest {
-  static final List<String> JACKSONS = List.of(V2, V3);
-
   record Numbers(
       byte b, int i, long l, float f, double d, Long boxed, BigDecimal exact, BigInteger big) {}
 
@@ -184,9 +179,23 @@ final class LosslessTypesTest {
   @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
   record Snake(int cpuCount) {}
 
-  private static <T> BodyCodec<T> codec(Class<T> type, String... versions) throws Exception {
-    return JacksonCodecs.of(
-        "k", type, Stream.of(versions).map(it -> new Jackson(it, type.getClassLoader())).toList());
+  @com.fasterxml.jackson.databind.annotation.JsonNaming
+  record OldSnake(int cpuCount) {}
+
+  @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
+  @com.fasterxml.jackson.databind.annotation.JsonNaming
+  record SnakeForBoth(int cpuCount) {}
+
+  record OldTree(List<com.fasterxml.jackson.databind.JsonNode> trees) {}
+
+  @JsonTypeInfo(use = JsonTypeInfo.Id.CLASS)
+  interface Plugin {}
+
+  record OldPlugin(@com.fasterxml.jackson.databind.annotation.JsonDeserialize int size)
+      implements Plugin {}
+
+  private static <T> BodyCodec<T> codec(Class<T> type) {
+    return Kinds.json("k", type).codec();
   }
 
   private static byte[] json(String text) {
@@ -207,104 +216,113 @@ final class LosslessTypesTest {
         Team.class,
         Open.class
       })
-  <T> void generatedValuesSurviveBothVersionsInBothDirections(Class<T> type) throws Exception {
-    List<BodyCodec<T>> codecs = List.of(codec(type, V2), codec(type, V3));
+  <T> void generatedValuesSurvive(Class<T> type) throws Exception {
+    BodyCodec<T> codec = codec(type);
     long seed = Seeds.of("types.seed");
     RandomValues values = new RandomValues(new Random(seed));
     for (int i = 0; i < 100; i++) {
       T value = type.cast(values.of(type));
-      for (BodyCodec<T> writer : codecs) {
-        byte[] body = writer.encode(value);
-        for (BodyCodec<T> reader : codecs) {
-          T copy = reader.decode(body);
-          if (!value.equals(copy)) {
-            assertThat(copy)
-                .as("seed %d: %s", seed, new String(body, UTF_8))
-                .usingRecursiveComparison()
-                .isEqualTo(value);
-          }
-        }
+      byte[] body = codec.encode(value);
+      T copy = codec.decode(body);
+      if (!value.equals(copy)) {
+        assertThat(copy)
+            .as("seed %d: %s", seed, new String(body, UTF_8))
+            .usingRecursiveComparison()
+            .isEqualTo(value);
       }
     }
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void valuesThatWouldChangeAreRefused(String jackson) {
+  @Test
+  void valuesThatWouldChangeAreRefused() {
     Hidden hidden = new Hidden();
     hidden.size = 1;
-    assertThatThrownBy(() -> codec(Hidden.class, jackson).encode(hidden))
+    assertThatThrownBy(() -> codec(Hidden.class).encode(hidden))
         .hasMessageContaining("Hidden.size would");
-    assertThatThrownBy(() -> codec(Hidden.class, jackson).encode(new Derived()))
+    assertThatThrownBy(() -> codec(Hidden.class).encode(new Derived()))
         .hasMessageContaining("exact type");
-    assertThatThrownBy(() -> codec(Untagged.class, jackson).encode(new Only(1)))
+    assertThatThrownBy(() -> codec(Untagged.class).encode(new Only(1)))
         .hasMessageContaining("@JsonTypeInfo");
     for (Object note : List.of(Instant.EPOCH, new Only(1), Map.of(1, 2))) {
-      assertThatThrownBy(() -> codec(Shape.class, jackson).encode(new Circle(null, note)))
+      assertThatThrownBy(() -> codec(Shape.class).encode(new Circle(null, note)))
           .hasMessageContaining("Shape.note");
     }
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void harmlessDifferencesAreAccepted(String jackson) throws Exception {
+  @Test
+  void harmlessDifferencesAreAccepted() {
     Cached cached = new Cached();
     cached.hash = 1;
     cached.owner = Thread.currentThread();
-    assertThat(codec(Cached.class, jackson).encode(cached)).isEqualTo(json("{'name':'a'}"));
-    BodyCodec<Open> open = codec(Open.class, jackson);
+    assertThat(codec(Cached.class).encode(cached)).isEqualTo(json("{'name':'a'}"));
+    BodyCodec<Open> open = codec(Open.class);
     assertThat(open.encode(new Open(null, null))).isEqualTo(json("{}"));
     assertThat(open.encode(new Open(null, Map.of("a", Set.of(1L), "b", 0.1f))))
         .isEqualTo(json("{'a':[1],'b':0.1}"));
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void numbersAreNotRounded(String jackson) throws Exception {
-    BodyCodec<Only> only = codec(Only.class, jackson);
+  @Test
+  void numbersAreNotRounded() {
+    BodyCodec<Only> only = codec(Only.class);
     assertThat(only.decode(json("{'size':2.0,'other':1.5}"))).isEqualTo(new Only(2));
     for (String size : List.of("1.5", "1.00000000000000000001", "3000000000", "1e999999999")) {
       assertThatThrownBy(() -> only.decode(json("{'size':" + size + "}")))
           .hasMessageContaining("cannot decode");
     }
-    BodyCodec<Open> open = codec(Open.class, jackson);
+    BodyCodec<Open> open = codec(Open.class);
     byte[] body = json("{'a':19.90,'b':[1.123456789012345678],'c':null,'d':1.5}");
     assertThat(open.encode(open.decode(body))).isEqualTo(body);
     assertThat(open.decode(body).unknown()).containsEntry("d", 1.5);
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void bodiesOfTheEarlierReleaseKeepTheirValues(String jackson) throws Exception {
+  @Test
+  void bodiesOfTheEarlierReleaseKeepTheirValues() {
     for (String body : List.of("{'day':null,'month':3}", "{'month':'MARCH'}")) {
-      assertThat(codec(Dates.class, jackson).decode(json(body)).month()).isEqualTo(Month.MARCH);
+      assertThat(codec(Dates.class).decode(json(body)).month()).isEqualTo(Month.MARCH);
     }
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void derivedCollectionsAreNotFilledAndHiddenOnesNotEmptied(String jackson) throws Exception {
-    BodyCodec<Hosts> hosts = codec(Hosts.class, jackson);
+  @Test
+  void derivedCollectionsAreNotFilledAndHiddenOnesNotEmptied() {
+    BodyCodec<Hosts> hosts = codec(Hosts.class);
     String body = "{'names':['b','a'],'sorted':['a','b']";
     for (String end : List.of("}", ",'newer':[1]}")) {
       assertThat(hosts.encode(hosts.decode(json(body + end)))).isEqualTo(json(body + "}"));
     }
-    assertThat(
-            codec(Aliased.class, jackson)
-                .decode(json("{'names':['a'],'all':['a'],'newer':1}"))
-                .names)
+    assertThat(codec(Aliased.class).decode(json("{'names':['a'],'all':['a'],'newer':1}")).names)
         .containsExactly("a");
-    assertThatThrownBy(
-            () -> codec(Both.class, jackson).decode(json("{'owners':['a'],'sizes':[1]}")))
+    assertThatThrownBy(() -> codec(Both.class).decode(json("{'owners':['a'],'sizes':[1]}")))
         .hasMessageContaining("cannot decode");
   }
 
   @Test
-  void aTypeWithAnnotationsOfJackson2KeepsUsingIt() throws Exception {
-    BodyCodec<Snake> codec = codec(Snake.class, V3, V2);
+  void aTypeAlsoReadsItsFormWithoutDatabindAnnotations() {
+    BodyCodec<Snake> codec = codec(Snake.class);
     assertThat(codec.encode(new Snake(4))).isEqualTo(json("{'cpu_count':4}"));
     for (String body : List.of("{'cpu_count':4}", "{'cpuCount':4}", "{'cpu_count':4,'new':1}")) {
       assertThat(codec.decode(json(body))).isEqualTo(new Snake(4));
     }
+  }
+
+  @Test
+  void whatOnlyJackson2UnderstandsIsRefusedWithTheEdit() {
+    String edit = "Import it from tools.jackson.databind";
+    assertThatThrownBy(() -> codec(OldSnake.class))
+        .isInstanceOf(IllegalStateException.class)
+        .hasMessageContainingAll("OldSnake", "JsonNaming", edit);
+    assertThatThrownBy(() -> codec(OldTree.class)).hasMessageContainingAll("JsonNode", edit);
+    // This subtype is only known from the body or the value.
+    BodyCodec<Plugin> plugins = codec(Plugin.class);
+    byte[] body = json("{'@class':'" + OldPlugin.class.getName() + "','size':1}");
+    assertThatThrownBy(() -> plugins.decode(body)).hasMessageContaining(edit);
+    assertThatThrownBy(() -> plugins.encode(new OldPlugin(1))).hasMessageContaining(edit);
+    Circle tree = new Circle(null, new com.fasterxml.jackson.databind.node.IntNode(1));
+    assertThatThrownBy(() -> codec(Shape.class).encode(tree)).hasMessageContaining(edit);
+  }
+
+  @Test
+  void aTypeMayHaveTheAnnotationsOfBothVersions() {
+    assertThat(codec(SnakeForBoth.class).encode(new SnakeForBoth(4)))
+        .isEqualTo(json("{'cpu_count':4}"));
   }
 }

@@ -22,14 +22,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.FieldSource;
 
-/** An application's types are stored alike by every Jackson, and survive their evolution. */
+/** An application's types have one stored form, and survive their evolution. */
 final class OwnTypesTest {
-  static final List<String> JACKSONS =
-      List.of("com.fasterxml.jackson.databind", "tools.jackson.databind");
-
   enum Power {
     ON;
 
@@ -52,8 +47,8 @@ final class OwnTypesTest {
   private static final String STORED =
       "{\"cpus\":4,\"labels\":{\"a\":\"1\",\"b\":\"2\"},\"power\":\"ON\",\"zone\":\"eu\"}";
 
-  private static <T> BodyCodec<T> codec(String jackson, Class<T> type) throws Exception {
-    return JacksonCodecs.of("machine", type, List.of(new Jackson(jackson, type.getClassLoader())));
+  private static <T> BodyCodec<T> codec(Class<T> type) {
+    return Kinds.json("machine", type).codec();
   }
 
   private static Machine machine() {
@@ -63,44 +58,40 @@ final class OwnTypesTest {
     return new Machine("eu", 4, Power.ON, labels);
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void everyJacksonWritesTheSameBytes(String jackson) throws Exception {
-    BodyCodec<Machine> codec = codec(jackson, Machine.class);
+  @Test
+  void propertiesAndKeysAreSorted() {
+    BodyCodec<Machine> codec = codec(Machine.class);
     assertThat(codec.encode(machine())).asString(UTF_8).isEqualTo(STORED);
     assertThat(codec.decode(STORED.getBytes(UTF_8))).isEqualTo(machine());
-    assertThat(codec(jackson, Times.class).encode(new Times(Instant.EPOCH, Duration.ofMinutes(1))))
+    assertThat(codec(Times.class).encode(new Times(Instant.EPOCH, Duration.ofMinutes(1))))
         .asString(UTF_8)
         .isEqualTo("{\"since\":\"1970-01-01T00:00:00Z\",\"ttl\":\"PT1M\"}");
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void timesKeepTheirOffsetAndZone(String jackson) throws Exception {
+  @Test
+  void timesKeepTheirOffsetAndZone() {
     String from = "2030-01-01T09:00:00+05:30";
     String until = "2030-07-01T09:00:00+02:00[Europe/Paris]";
     Window window = new Window(OffsetDateTime.parse(from), ZonedDateTime.parse(until));
-    BodyCodec<Window> codec = codec(jackson, Window.class);
+    BodyCodec<Window> codec = codec(Window.class);
     assertThat(codec.decode(codec.encode(window))).isEqualTo(window);
     assertThat(codec.encode(window)).asString(UTF_8).contains(from, until);
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void oldAndNewVersionsOfATypeReadEachOther(String jackson) throws Exception {
-    BodyCodec<OldMachine> old = codec(jackson, OldMachine.class);
-    BodyCodec<Machine> current = codec(jackson, Machine.class);
+  @Test
+  void oldAndNewVersionsOfATypeReadEachOther() {
+    BodyCodec<OldMachine> old = codec(OldMachine.class);
+    BodyCodec<Machine> current = codec(Machine.class);
     assertThat(current.decode(old.encode(old.decode(STORED.getBytes(UTF_8)))))
         .isEqualTo(new Machine("eu", 0, null, null));
-    BodyCodec<Preserving> preserving = codec(jackson, Preserving.class);
+    BodyCodec<Preserving> preserving = codec(Preserving.class);
     assertThat(current.decode(preserving.encode(preserving.decode(STORED.getBytes(UTF_8)))))
         .isEqualTo(machine());
   }
 
-  @ParameterizedTest
-  @FieldSource("JACKSONS")
-  void unreadableBodiesNameTheirKind(String jackson) throws Exception {
-    BodyCodec<Machine> codec = codec(jackson, Machine.class);
+  @Test
+  void unreadableBodiesNameTheirKind() {
+    BodyCodec<Machine> codec = codec(Machine.class);
     for (String body : List.of("", "null", "[]", "{} {}", "{\"cpus\":\"many\"}")) {
       assertThatThrownBy(() -> codec.decode(body.getBytes(UTF_8)), body)
           .isInstanceOf(IllegalArgumentException.class)

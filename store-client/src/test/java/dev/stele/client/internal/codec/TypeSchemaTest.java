@@ -12,18 +12,18 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.annotation.JsonValue;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.Kinds;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.ObjectMapper;
 
-/** Both versions of Jackson yield the same schema, with the names and forms that they write. */
+/** A schema has the names and forms that Jackson writes. */
 final class TypeSchemaTest {
   enum Phase {
     @JsonProperty("up")
@@ -81,12 +81,10 @@ final class TypeSchemaTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void aBeansGetterCanMakeAFieldOptional(String jackson) throws Exception {
+  @Test
+  void aBeansGetterCanMakeAFieldOptional() {
     assertSchema(
         Bean.class,
-        jackson,
         """
         {"type": "object", "required": ["paused", "port"],
          "properties": {"port": INT, "paused": {"type": "boolean"},
@@ -94,11 +92,8 @@ final class TypeSchemaTest {
         """);
   }
 
-  private static void assertSchema(Class<?> type, String jackson, String expected)
-      throws Exception {
-    FactKind<?> kind =
-        new FactKind<>(
-            "k", JacksonCodecs.of("k", type, List.of(new Jackson(jackson, type.getClassLoader()))));
+  private static void assertSchema(Class<?> type, String expected) {
+    FactKind<?> kind = Kinds.json("k", type);
     ObjectMapper mapper = new ObjectMapper();
     Map<?, ?> schema = mapper.readValue(KindPolicy.of(kind).jsonSchema(), Map.class);
     // Stored policies have this text.
@@ -112,12 +107,10 @@ final class TypeSchemaTest {
     assertThat(schema).isEqualTo(mapper.readValue(full, Map.class));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void fieldsAreTypedAndRequiredUnlessOptional(String jackson) throws Exception {
+  @Test
+  void fieldsAreTypedAndRequiredUnlessOptional() {
     assertSchema(
         Plain.class,
-        jackson,
         """
         {"type": "object", "required": ["box", "bytes", "count", "phases", "series", "timeout"],
          "properties": {
@@ -133,12 +126,10 @@ final class TypeSchemaTest {
         """);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Jackson.V2, Jackson.V3})
-  void annotationsRenameFieldsOrLeaveTheirFormOpen(String jackson) throws Exception {
+  @Test
+  void annotationsRenameFieldsOrLeaveTheirFormOpen() {
     assertSchema(
         Annotated.class,
-        jackson,
         """
         {"type": "object", "required": ["id", "max-size", "name", "pair", "tagged"],
          "properties": {"max-size": INT, "paused": {"type": ["boolean", "null"]},
