@@ -114,7 +114,7 @@ final class CheckpointReceiver implements Receiver {
               Locale.ROOT,
               "the snapshot has format %d, but this version supports formats %d to %d",
               manifest.storeFormat(),
-              MetaCodec.FORMAT,
+              MetaCodec.FORMAT_MIN,
               MetaCodec.FORMAT_MAX));
     }
     Optional<ClusterIdentity> own = store.meta().identity();

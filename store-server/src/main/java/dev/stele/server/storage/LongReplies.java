@@ -85,21 +85,12 @@ final class LongReplies {
     }
   }
 
-  /** Starts a batch. A store with such replies has a newer format than the first one. */
+  /** Starts a batch. Format 4 has no such replies, so the batch also writes the current format. */
   private void begin() {
     batch.begin();
     value.clear();
     try (ReadOptions options = new ReadOptions()) {
-      MetaCodec.Standing standing = MetaRows.standing(database, options);
-      int format = Math.max(standing.format(), MetaCodec.FORMAT_APART);
-      MetaCodec.write(
-          new MetaCodec.Standing(
-              format,
-              standing.applied(),
-              standing.meta(),
-              standing.progress(),
-              standing.retainsThrough()),
-          value);
+      MetaCodec.write(MetaRows.standing(database, options), value);
     }
     batch.put(database.id(ColumnFamily.META), MetaCodec.key(), value);
   }

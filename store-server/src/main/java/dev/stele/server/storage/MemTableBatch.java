@@ -25,8 +25,6 @@ import dev.stele.server.storage.rocks.WriteBatches;
 import dev.stele.server.storage.scan.VersionIndex;
 import java.util.Optional;
 import java.util.function.ToIntFunction;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Encodes the rows of a memtable as write batches. History has batches of its own: some changes are
@@ -54,8 +52,6 @@ final class MemTableBatch {
     }
   }
 
-  private static final Logger LOG = LoggerFactory.getLogger(MemTableBatch.class);
-
   /** The size at which a batch of history ends. */
   private static final int HISTORY_BYTES = 256 << 10;
 
@@ -74,18 +70,13 @@ final class MemTableBatch {
   /** The facts of a full memtable fit without a copy. */
   private final WriteBatches batch = new WriteBatches(1 << 20);
 
-  /** The format of the store, including what was encoded. */
-  private int format;
-
   /** See {@link MetaCodec.Standing#retainsThrough}. */
   private long retainsThrough;
 
   /**
    * @param id RocksDB's number of a family
-   * @param format the present format of the store
    */
-  MemTableBatch(ToIntFunction<ColumnFamily> id, int format) {
-    this.format = format;
+  MemTableBatch(ToIntFunction<ColumnFamily> id) {
     this.factsId = id.applyAsInt(ColumnFamily.FACTS);
     this.historyId = id.applyAsInt(ColumnFamily.HISTORY);
     this.tombstonesId = id.applyAsInt(ColumnFamily.TOMBSTONES);
@@ -149,12 +140,6 @@ final class MemTableBatch {
   byte[] encode(MemTable memTable, Slots retained, WriteBatches.Overflow overflow) {
     batch.begin(overflow);
     retainsThrough = Math.max(retainsThrough, retained.lastRevision());
-    if (memTable.sealedMeta().timeMillis() > 0) {
-      needFormat(MetaCodec.FORMAT_TIMES);
-    }
-    if (memTable.sealedMeta().timesSinceMillis() > 0) {
-      needFormat(MetaCodec.FORMAT_TIMES_START);
-    }
     IndexedKinds indexed = retained.indexedKinds();
     for (VersionedRows.Cell<Key, Row> cell : memTable.rows().sorted()) {
       put(retained.rowKey(cell.key()), cell.newest());
@@ -162,12 +147,6 @@ final class MemTableBatch {
           || indexed.contains(cell.key().kind())) {
         putHead(cell.newest(), memTable.sealedMeta().featureLevel());
       }
-    }
-    if (memTable.sealedMeta().etcdCompacted() > 0) {
-      needFormat(MetaCodec.FORMAT_ETCD);
-    }
-    if (memTable.sealedMeta().hasTenants()) {
-      needFormat(MetaCodec.FORMAT_TENANTS);
     }
     ChangeList changes = memTable.changes();
     for (int i = 0; i < changes.size(); i++) {
@@ -191,7 +170,7 @@ final class MemTableBatch {
     value.clear();
     MetaCodec.write(
         new MetaCodec.Standing(
-            format,
+            MetaCodec.FORMAT,
             memTable.sealedAt(),
             memTable.sealedMeta(),
             memTable.progress(),
@@ -207,9 +186,6 @@ final class MemTableBatch {
   }
 
   private void putIndexes(Change change, Slots retained) {
-    if (!change.by().isEmpty()) {
-      needFormat(MetaCodec.FORMAT_NAMED);
-    }
     if (change instanceof Change.Deleted deleted) {
       putDelete(deleted.row());
     } else if (retained.isRetainedBy(change)) {
@@ -232,7 +208,7 @@ final class MemTableBatch {
   }
 
   private void putHead(Row row, int featureLevel) {
-    needFormat(MetaCodec.FORMAT_ETCD);
+
     value.clear();
     HeadCodec.write(row, featureLevel, value);
     batch.put(headsId, HeadCodec.key(row.key().bytes()), value);
@@ -260,22 +236,9 @@ final class MemTableBatch {
       batch.delete(sessionsId, key);
       return;
     }
-    if (session.get().hasRepliesApart()) {
-      needFormat(MetaCodec.FORMAT_APART);
-    }
     value.clear();
     SessionCodec.write(session.get(), value);
     batch.put(sessionsId, key, value);
-  }
-
-  /** Records that the batch contains data that requires at least format {@code least}. */
-  private void needFormat(int least) {
-    if (format < least) {
-      format = least;
-      LOG.atInfo()
-          .addKeyValue("format", format)
-          .log("upgraded the store to format {}, which the previous release cannot read", format);
-    }
   }
 
   private void putLeaseState(String name, LeaseState leaseState) {

@@ -4,7 +4,6 @@ package dev.stele.server.storage;
 import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.EntryProgress;
-import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
@@ -32,8 +31,6 @@ import java.util.function.Function;
 import java.util.function.LongConsumer;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksIterator;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The state of the store: RocksDB's content with memtables on top of it. A log entry only changes
@@ -65,8 +62,6 @@ import org.slf4j.LoggerFactory;
 final class MemTables {
   /** The segments may use the heap size divided by this value. */
   private static final int SEGMENTS_HEAP_SHARE = 64;
-
-  private static final Logger LOG = LoggerFactory.getLogger(MemTables.class);
 
   private final RocksDatabase database;
   private final MemTableBatch batch;
@@ -107,7 +102,7 @@ final class MemTables {
       long heapBytes) {
     this.database = database;
     this.maxBytes = maxBytes;
-    batch = new MemTableBatch(database::id, standing.format());
+    batch = new MemTableBatch(database::id);
     batch.retainsThrough(standing.retainsThrough());
     rows = new LargeBatch(database);
     longReplies = new LongReplies(database);
@@ -269,8 +264,7 @@ final class MemTables {
     MemTable sealed = current.sealed();
     BaseSnapshot before = current.base();
     longReplies.write(sealed, before.view());
-    RetainedRows retained =
-        new RetainedRows(database, before.view(), sealed.sealedMeta().featureLevel());
+    RetainedRows retained = new RetainedRows(database, before.view());
     rows.begin();
     batch.encodeHistory(
         sealed,
@@ -284,12 +278,9 @@ final class MemTables {
             false),
         retained,
         rows);
-    long retainedBefore = batch.retainsThrough();
+
     rows.write(batch.encode(sealed, retained, rows));
-    if (retainedBefore == 0 && batch.retainsThrough() > 0 && !retained.isUnrestricted()) {
-      LOG.warn(
-          "disk space is too low to copy replaced values into history. Releases before 1.0.0 cannot open this store until these changes are compacted");
-    }
+
     Position reclaimed = before.reclaimed();
     long floor = sealed.sealedMeta().floor();
     SegmentCache segments = before.segments().after(sealed.changes());
@@ -377,7 +368,7 @@ final class MemTables {
     return isWhole ? reclaimed.revision() : Math.max(0, reclaimed.revision() - 1);
   }
 
-  /** Returns the store to the format that it had before it retained rows. */
+  /** Records that the store retains no more rows. */
   private void endRetaining() {
     MetaCodec.Standing now = MetaCodec.MetaRows.standing(database);
     BinaryWriter row = new BinaryWriter(256);
@@ -388,10 +379,6 @@ final class MemTables {
     write.put(database.id(ColumnFamily.META), MetaCodec.key(), row);
     database.write(write.end());
     batch.retainsThrough(0);
-    if (now.meta().featureLevel() < FeatureLevels.RETAINED_ROWS) {
-      database.flush();
-      LOG.info("the store has format {} again, which the previous release can open", now.format());
-    }
   }
 
   /** See {@link TombstonePruner#writtenBytes}. */

@@ -4,7 +4,6 @@ package dev.stele.server.storage;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
-import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
@@ -26,7 +25,7 @@ import java.util.Map;
  * are reclaimed. So a delete or an overwrite needs no space for the values that it replaces.
  */
 final class RetainedRows implements MemTableBatch.Slots {
-  /** What one write-back may copy, from the feature level on that excludes older releases. */
+  /** What one write-back may copy. */
   static final long COPY_MAX_BYTES = 8L << 20;
 
   /** The disk is measured again after this many copied bytes. */
@@ -40,16 +39,15 @@ final class RetainedRows implements MemTableBatch.Slots {
 
   private final RocksDatabase database;
   private final RocksView base;
-  private final boolean isUnrestricted;
+
   private final Map<Key, Position> changes = new HashMap<>();
   private long copiedBytes;
   private long nextCheckBytes;
   private long lastRevision;
 
-  RetainedRows(RocksDatabase database, RocksView base, int featureLevel) {
+  RetainedRows(RocksDatabase database, RocksView base) {
     this.database = database;
     this.base = base;
-    isUnrestricted = featureLevel >= FeatureLevels.RETAINED_ROWS;
   }
 
   /**
@@ -70,16 +68,8 @@ final class RetainedRows implements MemTableBatch.Slots {
     }
     nextCheckBytes = copiedBytes + CHECK_BYTES;
     long reserve = database.limits().reserveBytes();
-    boolean isWide = copiedBytes >= COPY_MAX_BYTES;
-    // Older releases cannot read slots. By default they do not start below half of the reserve.
-    long quarters = isUnrestricted ? 5 : isWide ? 3 : 2;
-    return !(isUnrestricted && isWide)
-        && database.freeAfterFlushBytes() > Math.max(reserve / 4 * quarters, FREE_MIN_BYTES);
-  }
-
-  /** Whether no older release can need to read this store. */
-  boolean isUnrestricted() {
-    return isUnrestricted;
+    return copiedBytes < COPY_MAX_BYTES
+        && database.freeAfterFlushBytes() > Math.max(reserve / 4 * 5, FREE_MIN_BYTES);
   }
 
   void copied(Row row) {

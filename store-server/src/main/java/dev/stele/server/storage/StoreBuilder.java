@@ -52,13 +52,7 @@ public final class StoreBuilder implements AutoCloseable {
   private final BinaryWriter value = new BinaryWriter(1024);
   private long batched;
 
-  /** Whether a row names a caller, which older formats can't. */
-  private boolean named;
-
-  private boolean timed;
-
   private final int featureLevel;
-  private boolean hasHeads;
 
   private StoreBuilder(StoreDirectory layout, RocksDatabase database, int featureLevel) {
     this.featureLevel = featureLevel;
@@ -95,8 +89,7 @@ public final class StoreBuilder implements AutoCloseable {
   public void add(Fact fact) {
     value.clear();
     RowCodec.write(fact, value);
-    named |= !fact.by().isEmpty();
-    timed |= fact.timeMillis() > 0;
+
     byte[] factKey = fact.key().bytes().unsafeArray();
     if (facts.accepts(factKey)) {
       facts.add(factKey, value.toBytes());
@@ -104,7 +97,7 @@ public final class StoreBuilder implements AutoCloseable {
       batch.put(database.id(ColumnFamily.FACTS), factKey, value);
     }
     if (featureLevel >= FeatureLevels.ETCD && EtcdKeys.contains(fact.key())) {
-      hasHeads = true;
+
       value.clear();
       HeadCodec.write(fact, featureLevel, value);
       batch.put(database.id(HeadCodec.FAMILY), HeadCodec.key(fact.key().bytes()), value);
@@ -150,7 +143,7 @@ public final class StoreBuilder implements AutoCloseable {
     ReclaimedCodec.write(Position.endOf(meta.floor()), value);
     batch.put(database.id(ColumnFamily.META), ReclaimedCodec.key(), value);
     value.clear();
-    MetaCodec.write(format(meta), applied, meta, value);
+    MetaCodec.write(applied, meta, value);
     batch.put(database.id(ColumnFamily.META), MetaCodec.key(), value);
     facts.flush();
     write();
@@ -161,16 +154,6 @@ public final class StoreBuilder implements AutoCloseable {
     } catch (IOException e) {
       throw new StoreFault("cannot write to " + layout.directory(), e);
     }
-  }
-
-  private int format(StoreMeta meta) {
-    if (timed) {
-      return MetaCodec.FORMAT_TIMES;
-    }
-    if (hasHeads || meta.etcdCompacted() > 0) {
-      return MetaCodec.FORMAT_ETCD;
-    }
-    return named || meta.authRevision() > 0 ? MetaCodec.FORMAT_NAMED : MetaCodec.FORMAT;
   }
 
   @Override

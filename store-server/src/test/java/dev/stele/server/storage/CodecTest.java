@@ -169,12 +169,11 @@ final class CodecTest {
     LogPosition first = new LogPosition(0, 0);
     StoreMeta meta = StoreMeta.EMPTY.withFeatureLevel(6).at(new Stamp(1, 0, 300));
     String metaHex = "0a" + "0000" + "06" + "00".repeat(17) + "000000" + "ac02";
-    assertThat(hex(out -> MetaCodec.write(10, first, meta, out))).isEqualTo(metaHex);
     assertThat(MetaCodec.read(bytes(metaHex))).isEqualTo(new MetaCodec.Standing(10, first, meta));
 
     StoreMeta since = meta.withFeatureLevel(7).at(new Stamp(1, 0, 0)).at(new Stamp(1, 0, 301));
     String sinceHex = "0b" + "0000" + "07" + "00".repeat(17) + "000000" + "ad02" + "ac02";
-    assertThat(hex(out -> MetaCodec.write(11, first, since, out))).isEqualTo(sinceHex);
+    assertThat(hex(out -> MetaCodec.write(first, since, out))).isEqualTo(sinceHex);
     assertThat(MetaCodec.read(bytes(sinceHex)).meta()).isEqualTo(since);
   }
 
@@ -236,19 +235,15 @@ final class CodecTest {
     String emptyHex = "04" + "00".repeat(9) + "00".repeat(3) + "00".repeat(8);
     LogPosition applied = new LogPosition(2, 10);
     LogPosition first = new LogPosition(0, 0);
-    assertThat(hex(out -> MetaCodec.write(4, applied, formed, out))).isEqualTo(formedHex);
-    assertThat(hex(out -> MetaCodec.write(4, first, StoreMeta.EMPTY, out))).isEqualTo(emptyHex);
     assertThat(MetaCodec.read(bytes(formedHex)))
         .isEqualTo(new MetaCodec.Standing(4, applied, formed));
     assertThat(MetaCodec.read(bytes(emptyHex)))
         .isEqualTo(new MetaCodec.Standing(4, first, StoreMeta.EMPTY));
     String apartHex = "05" + emptyHex.substring(2);
-    assertThat(hex(out -> MetaCodec.write(5, first, StoreMeta.EMPTY, out))).isEqualTo(apartHex);
     assertThat(MetaCodec.read(bytes(apartHex)))
         .isEqualTo(new MetaCodec.Standing(5, first, StoreMeta.EMPTY));
     StoreMeta named = StoreMeta.EMPTY.withAuthRevision(300);
     String namedHex = "06" + emptyHex.substring(2) + "ac02";
-    assertThat(hex(out -> MetaCodec.write(6, first, named, out))).isEqualTo(namedHex);
     assertThat(MetaCodec.read(bytes(namedHex))).isEqualTo(new MetaCodec.Standing(6, first, named));
   }
 

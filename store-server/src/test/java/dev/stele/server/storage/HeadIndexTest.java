@@ -18,7 +18,6 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.storage.codec.HeadCodec;
-import dev.stele.server.storage.codec.MetaCodec;
 import dev.stele.server.storage.rocks.ColumnFamily;
 import dev.stele.server.storage.rocks.RocksDatabase;
 import dev.stele.server.storage.rocks.WriteBatches;
@@ -32,22 +31,11 @@ import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The index of etcd keys, and the store format that comes with it. */
+/** The index of etcd keys. */
 final class HeadIndexTest {
   private static final Bytes A = EtcdKeys.encode(Bytes.utf8("a")).bytes();
 
   @TempDir private Path directory;
-
-  @Test
-  void theFormatStaysUntilTheFirstEtcdKey() throws IOException {
-    try (RocksStateStore store = Copying.open(directory)) {
-      Writer writer = new Writer(store);
-      writer.apply(form(4), Writer.put("config/a", "x"), EtcdTxn.ADVANCE);
-      assertThat(format(store)).isEqualTo(MetaCodec.FORMAT);
-      writer.apply(put("a"));
-      assertThat(format(store)).isEqualTo(MetaCodec.FORMAT_ETCD);
-    }
-  }
 
   @Test
   void aCompactionAloneSurvivesARestart() {
@@ -72,7 +60,7 @@ final class HeadIndexTest {
           Writer.put("stele-etcd/=a", "x"));
       assertThat(store.meta().usage().facts("stele-etcd")).isEqualTo(1);
       writer.apply(Writer.deletePrefix("stele-etcd/"), Writer.delete("kind/stele-etcd"));
-      assertThat(format(store)).isEqualTo(MetaCodec.FORMAT);
+
       writer.apply(new RaiseFeatureLevel(4));
       store.flush();
       assertThat(store.meta().hasEtcd()).isTrue();
@@ -131,12 +119,6 @@ final class HeadIndexTest {
       change.accept(database, batch);
       database.write(batch.end());
       database.flush();
-    }
-  }
-
-  private static int format(RocksStateStore store) throws IOException {
-    try (Checkpoint checkpoint = store.checkpoints().take()) {
-      return checkpoint.manifest().storeFormat();
     }
   }
 

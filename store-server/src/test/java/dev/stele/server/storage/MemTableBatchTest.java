@@ -104,9 +104,7 @@ final class MemTableBatchTest {
       expected.put(bindings, utf8("a\0desired/x"), new byte[0]);
       expected.delete(bindings, utf8("a\0desired/y"));
       expected.put(
-          meta,
-          MetaCodec.key(),
-          bytes(out -> MetaCodec.write(MetaCodec.FORMAT_APART, ENTRY, StoreMeta.EMPTY, out)));
+          meta, MetaCodec.key(), bytes(out -> MetaCodec.write(ENTRY, StoreMeta.EMPTY, out)));
 
       Map<ColumnFamily, Integer> ids =
           Map.of(
@@ -117,7 +115,7 @@ final class MemTableBatchTest {
               ColumnFamily.LEASES, leases.getID(),
               ColumnFamily.BINDINGS, bindings.getID(),
               ColumnFamily.META, meta.getID());
-      MemTableBatch batch = new MemTableBatch(ids::get, MetaCodec.FORMAT);
+      MemTableBatch batch = new MemTableBatch(ids::get);
       for (int again = 0; again < 2; again++) {
         EntryEffects effects = new EntryEffects(StoreMeta.EMPTY, changes, changed, leaseChanges());
         assertThat(encode(batch, memTable(effects))).isEqualTo(expected.data());
@@ -127,7 +125,7 @@ final class MemTableBatchTest {
 
   @Test
   void rewrittenRowAppearsOnceWithLatestValue() {
-    MemTableBatch batch = new MemTableBatch(ColumnFamily::ordinal, MetaCodec.FORMAT);
+    MemTableBatch batch = new MemTableBatch(ColumnFamily::ordinal);
     MemTable twice = MemTable.NONE.next();
     long unused =
         twice.overlay(
@@ -164,7 +162,7 @@ final class MemTableBatchTest {
 
   @Test
   void aWideDeleteLeavesNoWideBufferBehind() {
-    MemTableBatch batch = new MemTableBatch(ColumnFamily::ordinal, MetaCodec.FORMAT);
+    MemTableBatch batch = new MemTableBatch(ColumnFamily::ordinal);
     int entryBytes = encode(batch, memTable(effects(1))).length;
     CountedOverflow overflow = new CountedOverflow();
     assertThat(batch.encode(memTable(effects(100_000)), new MemTableBatch.Slots() {}, overflow))

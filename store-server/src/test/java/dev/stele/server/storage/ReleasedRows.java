@@ -15,6 +15,7 @@ import dev.stele.server.storage.rocks.RocksDatabase;
 import dev.stele.server.storage.rocks.WriteBatches;
 import dev.stele.server.storage.scan.RocksView;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
@@ -33,7 +34,12 @@ final class ReleasedRows {
       view.scanSessions(Optional.empty(), session -> restore(session, view, database));
       MetaCodec.Standing standing = MetaRows.standing(database);
       BinaryWriter meta = new BinaryWriter(64);
-      MetaCodec.write(MetaCodec.FORMAT, standing.applied(), standing.meta(), meta);
+      MetaCodec.write(standing.applied(), standing.meta(), meta);
+      // Format 4 lacks the last five fields, which are all zero here.
+      byte[] row = Arrays.copyOf(meta.toBytes(), meta.length() - 5);
+      row[0] = MetaCodec.FORMAT_MIN;
+      meta.clear();
+      meta.putBytes(row);
       WriteBatches batch = new WriteBatches();
       batch.begin();
       batch.put(database.id(ColumnFamily.META), MetaCodec.key(), meta);

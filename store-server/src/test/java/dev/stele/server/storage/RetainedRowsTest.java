@@ -87,13 +87,13 @@ final class RetainedRowsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {6, 7})
-  void onAnAmpleDiskOnlyLevelSevenRetainsAWideDelete(int level) throws IOException {
+  void aWideDeleteIsRetainedOnAnAmpleDiskToo(int level) throws IOException {
     open(0);
     fillWithOldFacts(level, 700);
 
     writer.apply(Writer.deletePrefix("desired/"));
 
-    assertThat(format() == 12).isEqualTo(level == 7);
+    assertThat(format()).isEqualTo(12);
   }
 
   @Test

@@ -201,22 +201,21 @@ final class RocksStateStoreTest extends StateStoreContract {
     assertThat(store.durable()).isEqualTo(LogPosition.NONE);
   }
 
-  /** A release that can't read such rows must learn it from the format, before it reads them. */
   @Test
-  void namesOfCallersAreKeptInAStoreOfANewerFormat() {
+  void namesOfCallersSurviveARestart() {
     Key key = Key.of("desired/web");
     Principal alice = new Principal("alice", Principal.Kind.CLIENT, "");
     writer.apply(put("desired/web", "1"));
     store.flush();
     store.close();
-    assertThat(format()).isEqualTo(MetaCodec.FORMAT);
+
     try (StateStore named = open()) {
       Writer sender = new Writer(named);
       sender.apply(new CallerCommand(alice, put("desired/web", "2")));
       sender.apply(new CallerCommand(alice, delete("desired/web")), put("desired/web", "3"));
       named.flush();
     }
-    assertThat(format()).isEqualTo(MetaCodec.FORMAT_NAMED);
+    assertThat(format()).isEqualTo(MetaCodec.FORMAT);
     try (StateStore again = open();
         StateStore.Snapshot snapshot = again.snapshot()) {
       assertThat(snapshot.fact(key).orElseThrow().by()).isEmpty();
@@ -240,7 +239,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     store.close();
     try (RocksDatabase database = RocksDatabase.open(directory.resolve("state/db-1"), SETTINGS)) {
       BinaryWriter meta = new BinaryWriter(64);
-      MetaCodec.write(MetaCodec.FORMAT, new LogPosition(1, 1), StoreMeta.EMPTY, meta);
+      MetaCodec.write(new LogPosition(1, 1), StoreMeta.EMPTY, meta);
       database.write(batchOf(database.id(ColumnFamily.META), MetaCodec.key(), meta.toBytes()));
       database.write(
           batchOf(

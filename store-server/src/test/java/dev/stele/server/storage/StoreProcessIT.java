@@ -81,7 +81,7 @@ final class StoreProcessIT {
     ReleasedRows.restore(directory, StorageSettings.defaults());
     assertThat(run("go-on")).contains("wrote " + StoreProcess.SESSIONS, "damage Optional.empty");
     assertThat(ReleasedRows.format(directory, StorageSettings.defaults()))
-        .isEqualTo(MetaCodec.FORMAT_APART);
+        .isEqualTo(MetaCodec.FORMAT);
   }
 
   private List<String> run(String duty) throws Exception {

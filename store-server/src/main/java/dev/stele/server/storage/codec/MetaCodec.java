@@ -32,23 +32,18 @@ import org.rocksdb.RocksIterator;
  */
 public final class MetaCodec {
   /**
-   * The format of a store that does not need a newer one. Formats 1 (without sessions), 2 (without
-   * leases) and 3 (other history) were never released.
+   * The oldest format that can be read. Formats 1 (without sessions), 2 (without leases) and 3
+   * (other history) were never released. Format 5 has the same row, and may store replies
+   * separately from their sessions: see {@link SessionCodec}.
    */
-  public static final int FORMAT = 4;
-
-  /**
-   * The format of a store that has ever stored replies separately from their sessions: see {@link
-   * SessionCodec}. The store keeps this format even when it no longer has such replies.
-   */
-  public static final int FORMAT_APART = 5;
+  public static final int FORMAT_MIN = 4;
 
   /**
    * The format of a store that has ever had rows with caller names: see {@link RowCodec}. Only
    * named callers change permissions, so older formats need no permissions revision. This format
    * may also have separately stored replies.
    */
-  public static final int FORMAT_NAMED = 6;
+  private static final int FORMAT_NAMED = 6;
 
   /**
    * The format of a store only while it includes a part of a log entry. The row has that part's
@@ -61,22 +56,25 @@ public final class MetaCodec {
    * The format of a store that has ever had an etcd key or an etcd compaction. It has the index of
    * {@link HeadCodec}, and may have everything that format 6 has.
    */
-  public static final int FORMAT_ETCD = 8;
+  private static final int FORMAT_ETCD = 8;
 
   /**
    * The format of a store that has ever had a tenant. The row ends with the usage of each, and the
    * store may have everything that format 8 has.
    */
-  public static final int FORMAT_TENANTS = 9;
+  private static final int FORMAT_TENANTS = 9;
 
   /**
    * The format of a store whose rows may have times: see {@link RowCodec}. The row ends with the
    * store's own time, and the store may have everything that format 9 has.
    */
-  public static final int FORMAT_TIMES = 10;
+  private static final int FORMAT_TIMES = 10;
 
-  /** Like format 10, but the row ends with the time since which changes have times. */
-  public static final int FORMAT_TIMES_START = 11;
+  /**
+   * The format that every store gets at its next write. It is like format 10, but the row ends with
+   * the time since which changes have times.
+   */
+  public static final int FORMAT = 11;
 
   /**
    * The format of a store only while it retains replaced facts in place: see {@code RowSlots}. The
@@ -96,7 +94,7 @@ public final class MetaCodec {
 
   /** Whether this build can read {@code format}. */
   public static boolean isKnown(int format) {
-    return format >= FORMAT && format <= FORMAT_MAX;
+    return format >= FORMAT_MIN && format <= FORMAT_MAX;
   }
 
   public static void write(Standing standing, BinaryWriter out) {
@@ -109,11 +107,11 @@ public final class MetaCodec {
       out.putVarint(standing.progress().commands());
       out.putVarint(standing.progress().loadedBytes());
     }
-    write(standing.format(), standing.applied(), standing.meta(), out);
+    write(standing.applied(), standing.meta(), out);
   }
 
-  public static void write(int format, LogPosition applied, StoreMeta meta, BinaryWriter out) {
-    out.putByte(format);
+  public static void write(LogPosition applied, StoreMeta meta, BinaryWriter out) {
+    out.putByte(FORMAT);
     out.putVarint(applied.term());
     out.putVarint(applied.index());
     out.putVarint(meta.featureLevel());
@@ -135,28 +133,18 @@ public final class MetaCodec {
     out.putVarint(meta.sessions().count());
     out.putVarint(meta.sessions().bytes());
     out.putLong(meta.contentHash());
-    if (format >= FORMAT_NAMED) {
-      out.putVarint(meta.authRevision());
-    }
-    if (format >= FORMAT_ETCD) {
-      out.putVarint(meta.etcdCompacted());
-    }
-    if (format >= FORMAT_TENANTS) {
-      out.putVarint(meta.tenants().size());
-      meta.tenants()
-          .forEach((name, usage) -> {
-            out.putText(name);
-            out.putVarint(usage.facts());
-            out.putVarint(usage.bytes());
-            out.putVarint(usage.leases());
-          });
-    }
-    if (format >= FORMAT_TIMES) {
-      out.putVarint(meta.timeMillis());
-    }
-    if (format >= FORMAT_TIMES_START) {
-      out.putVarint(meta.timesSinceMillis());
-    }
+    out.putVarint(meta.authRevision());
+    out.putVarint(meta.etcdCompacted());
+    out.putVarint(meta.tenants().size());
+    meta.tenants()
+        .forEach((name, usage) -> {
+          out.putText(name);
+          out.putVarint(usage.facts());
+          out.putVarint(usage.bytes());
+          out.putVarint(usage.leases());
+        });
+    out.putVarint(meta.timeMillis());
+    out.putVarint(meta.timesSinceMillis());
   }
 
   /** Reads the store's format between entries, whatever else {@code value} contains. */
@@ -213,7 +201,7 @@ public final class MetaCodec {
     PersistentMap<TenantUsage> tenants =
         format >= FORMAT_TENANTS ? readTenants(in) : PersistentMap.empty();
     long timeMillis = format >= FORMAT_TIMES ? in.readVarint() : 0;
-    long timesSinceMillis = format >= FORMAT_TIMES_START ? in.readVarint() : 0;
+    long timesSinceMillis = format >= FORMAT ? in.readVarint() : 0;
     in.requireEnd();
     StoreMeta meta =
         new StoreMeta(
@@ -247,7 +235,7 @@ public final class MetaCodec {
   /**
    * The content of the row.
    *
-   * @param format of the whole store between entries
+   * @param format of the whole store between entries, as it was read
    * @param progress in the entry after {@code applied}
    * @param retainsThrough the revision of the last change that retains a fact; 0 if none does
    */
@@ -359,7 +347,7 @@ public final class MetaCodec {
                     + " Run the version that wrote it: %s",
                 database.directory(),
                 format,
-                MetaCodec.FORMAT,
+                MetaCodec.FORMAT_MIN,
                 MetaCodec.FORMAT_MAX,
                 format > MetaCodec.FORMAT_MAX
                     ? "a newer version"

@@ -113,9 +113,6 @@ public final class FeatureLevels {
   /** The store records since when its changes have times: {@link StoreMeta#timesSinceMillis}. */
   public static final int TIMES_START = 7;
 
-  /** Changes no rule of the state. A store may retain replaced facts in place on any disk. */
-  public static final int RETAINED_ROWS = 7;
-
   /** Changes no rule of the state. The index of heads has hashes, and covers large kinds. */
   public static final int HASHED_HEADS = 7;
 
