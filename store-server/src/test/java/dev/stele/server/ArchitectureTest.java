@@ -179,7 +179,7 @@ final class ArchitectureTest {
           .resideInAPackage(PORT)
           .should()
           .onlyDependOnClassesThat()
-          .resideInAnyPackage("java..", CORE, PORT, NULLNESS)
+          .resideInAnyPackage("java..", "javax.crypto..", CORE, PORT, NULLNESS)
           .allowEmptyShould(true);
 
   @ArchTest

@@ -38,6 +38,7 @@ final class Catalog {
   private final Clients clients;
   private final List<Endpoint> endpoints;
   private final Samples samples;
+  private final String node;
   private final int port;
   private final Map<String, Message> largest = new HashMap<>();
   private final List<String> rejected = new ArrayList<>();
@@ -46,7 +47,8 @@ final class Catalog {
   /**
    * @param port the first port of a node
    */
-  Catalog(Clients clients, List<Endpoint> endpoints, Samples samples, int port) {
+  Catalog(Clients clients, List<Endpoint> endpoints, Samples samples, String node, int port) {
+    this.node = node;
     this.clients = clients;
     this.endpoints = endpoints;
     this.samples = samples;
@@ -176,7 +178,7 @@ final class Catalog {
     Message request =
         largest.computeIfAbsent(
             min.subject() + growth, any -> search(grpc(min.subject()), smallest, growth));
-    Call.Request encoded = Encoding.PLAIN.encode(endpoint, List.of(request));
+    Call.Request encoded = Encoding.PLAIN.encode(node, endpoint, List.of(request));
     return request.equals(smallest)
         ? Optional.empty()
         : tried(endpoint, growth.toString(), min, number -> encoded, 0);
@@ -185,7 +187,7 @@ final class Catalog {
   private Message search(Endpoint endpoint, Message smallest, Growth growth) {
     try (Clients.Connection connection = connect(endpoint)) {
       Function<Message, String> send =
-          it -> outcome(connection.send(Encoding.PLAIN.encode(endpoint, List.of(it))));
+          it -> outcome(connection.send(Encoding.PLAIN.encode(node, endpoint, List.of(it))));
       String usual = send.apply(smallest);
       return growth.grow(smallest, it -> send.apply(it).equals(usual));
     }
@@ -207,7 +209,8 @@ final class Catalog {
         // Calls on one connection start in order, so an invalid one ends before this one does.
         outcome(
             connection.send(
-                Encoding.PLAIN.encode(Endpoint.page(endpoint.listener(), "GET", "/"), List.of())));
+                Encoding.PLAIN.encode(
+                    node, Endpoint.page(endpoint.listener(), "GET", "/"), List.of())));
       } else if (endpoint.streamsResponses()) {
         await()
             .pollInterval(Duration.ofMillis(2))
@@ -237,8 +240,9 @@ final class Catalog {
     IntFunction<Call.Request> encode =
         number ->
             endpoint.rpc().isEmpty()
-                ? encoding.encodePage(endpoint, Samples.urlAndBody(sample))
-                : encoding.encode(endpoint, samples.messages(sample, endpoint.request(), number));
+                ? encoding.encodePage(node, endpoint, Samples.urlAndBody(sample))
+                : encoding.encode(
+                    node, endpoint, samples.messages(sample, endpoint.request(), number));
     if (sample.text().contains("$n")) {
       Map<Integer, Call.Request> known = new HashMap<>();
       return number -> known.computeIfAbsent(number, encode::apply);

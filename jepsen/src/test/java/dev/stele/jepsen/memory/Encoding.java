@@ -61,7 +61,7 @@ enum Encoding {
     };
   }
 
-  Call.Request encode(Endpoint endpoint, List<Message> messages) {
+  Call.Request encode(String node, Endpoint endpoint, List<Message> messages) {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     String target = endpoint.path();
     try {
@@ -77,26 +77,28 @@ enum Encoding {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return request(endpoint, target, body);
+    return request(node, endpoint, target, body);
   }
 
   /** A request to a route that is no RPC. */
-  Call.Request encodePage(Endpoint endpoint, List<String> urlAndBody) {
+  Call.Request encodePage(String node, Endpoint endpoint, List<String> urlAndBody) {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     urlAndBody.stream().skip(1).forEach(text -> body.writeBytes(text.getBytes(UTF_8)));
-    return request(endpoint, endpoint.path() + urlAndBody.get(0), body);
+    return request(node, endpoint, endpoint.path() + urlAndBody.get(0), body);
   }
 
-  private Call.Request request(Endpoint endpoint, String target, ByteArrayOutputStream body) {
+  private Call.Request request(
+      String node, Endpoint endpoint, String target, ByteArrayOutputStream body) {
     if (this == PADDED && !endpoint.grpc()) {
       body.writeBytes(" ".repeat(PADDING_BYTES).getBytes(UTF_8));
     }
     // Netty would copy a heap buffer for each call.
     ByteBuffer shared = ByteBuffer.allocateDirect(body.size()).put(body.toByteArray()).flip();
-    return new Call.Request(endpoint, target, headers(endpoint), Unpooled.wrappedBuffer(shared));
+    return new Call.Request(
+        endpoint, target, headers(node, endpoint), Unpooled.wrappedBuffer(shared));
   }
 
-  private Map<String, String> headers(Endpoint endpoint) {
+  private Map<String, String> headers(String node, Endpoint endpoint) {
     Map<String, String> headers = new LinkedHashMap<>();
     headers.put("content-type", endpoint.grpc() ? "application/grpc" : "application/json");
     if (endpoint.grpc()) {
@@ -113,8 +115,8 @@ enum Encoding {
     }
     if (this == BATCH || endpoint.rpc().startsWith("stele.peer.")) {
       boolean ofRelay = endpoint.rpc().matches(".*/(Entries|RegisterRelay)");
-      headers.put(PeerIdentity.MEMBER_HEADER, ofRelay ? PeerIdentity.RELAY + "r0" : "n0");
-      headers.put(PeerIdentity.SECRET_HEADER, MeasuredNode.SECRET);
+      String caller = ofRelay ? PeerIdentity.RELAY + "r0" : "n0";
+      headers.putAll(new PeerIdentity(caller, MeasuredNode.SECRET).shownTo(node));
     }
     if (this == GZIP) {
       headers.put("grpc-encoding", "gzip");

@@ -68,7 +68,7 @@ final class Oracle implements AutoCloseable {
       samples.define("level", node.ask("level", Integer.class));
       samples.define("self", "n" + nodes.indexOf(node));
       samples.define("peer", node.ask("raftId", String.class));
-      catalog = new Catalog(clients, endpoints, samples, node.port);
+      catalog = new Catalog(clients, endpoints, samples, "n" + nodes.indexOf(node), node.port);
     } catch (IOException | RuntimeException | AssertionError e) {
       close();
       throw e;

@@ -75,7 +75,7 @@ class SaturationIT {
     ports = List.of(port, port + 10, port + 20);
     cluster = start(ports);
     poolBytes = cluster.heapShareBytes() / 3;
-    catalog = new Catalog(clients, endpoints, new Samples(), port);
+    catalog = new Catalog(clients, endpoints, new Samples(), "n0", port);
   }
 
   /** Starts a node at each of {@code firstPorts}, and waits until all are ready. */

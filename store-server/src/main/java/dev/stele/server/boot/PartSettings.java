@@ -184,12 +184,7 @@ final class PartSettings {
       new SecureRandom().nextBytes(random);
       secrets = List.of(HexFormat.of().formatHex(random));
     }
-    PeerIdentity identity = new PeerIdentity(peerId(config), secrets);
-    if (config.tls().mode() == NodeTls.Mode.REQUIRE || identity.isRelay()) {
-      // Nodes of the first release, which expect the secret itself, do not support TLS.
-      identity.neverSendSecret();
-    }
-    return identity;
+    return new PeerIdentity(peerId(config), secrets);
   }
 
   /** The id under which peers know this server. */

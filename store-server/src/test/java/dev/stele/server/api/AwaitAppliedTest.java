@@ -19,8 +19,10 @@ import dev.stele.server.core.auth.Share;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.testing.FreePorts;
+import dev.stele.server.transport.call.Credentials;
 import dev.stele.server.watch.AppliedQuery;
 import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
@@ -372,7 +374,7 @@ final class AwaitAppliedTest {
   void isNotForwardedTwice() throws IOException {
     TestNode follower = started(TestNode.formed("n4", leader.address()));
     follower.standing = TestNode.following(Optional.of("n1"));
-    Metadata forwarded = RawCall.peerHeaders("n3", TestNode.SECRET);
+    Metadata forwarded = Credentials.of(new PeerIdentity("n3", TestNode.SECRET), follower.id);
     forwarded.merge(RawCall.headers("stele-forwarded", "n3"));
     Refused refused =
         Refused.by(() ->

@@ -10,8 +10,10 @@ import dev.stele.proto.v1.PutResponse;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.server.transport.TransportLimits;
+import dev.stele.server.transport.call.Credentials;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
@@ -78,7 +80,7 @@ final class ForwardTest {
 
   @Test
   void isNotForwardedTwice() {
-    Metadata forwarded = forwardedBy("n3");
+    Metadata forwarded = forwardedBy("n3", follower);
     FactsGrpc.FactsBlockingStub stub =
         follower.facts().withInterceptors(MetadataUtils.newAttachHeadersInterceptor(forwarded));
     Refused refused = Refused.by(() -> stub.put(put("desired/a").build()));
@@ -98,7 +100,7 @@ final class ForwardTest {
         };
     Channel peer =
         ClientInterceptors.intercept(
-            leader.channel(), MetadataUtils.newAttachHeadersInterceptor(forwardedBy("n2")));
+            leader.channel(), MetadataUtils.newAttachHeadersInterceptor(forwardedBy("n2", leader)));
     Future<PutResponse> inFlight = FactsGrpc.newFutureStub(peer).put(put("desired/a").build());
     await().until(() -> proposals.get() == 1);
     for (int i = 1; i <= 2 * TransportLimits.RESETS_MAX; i++) {
@@ -112,8 +114,8 @@ final class ForwardTest {
     assertThat(inFlight).isNotDone();
   }
 
-  private static Metadata forwardedBy(String node) {
-    Metadata headers = RawCall.peerHeaders(node, TestNode.SECRET);
+  private static Metadata forwardedBy(String node, TestNode to) {
+    Metadata headers = Credentials.of(new PeerIdentity(node, TestNode.SECRET), to.id);
     headers.merge(RawCall.headers("stele-forwarded", node));
     return headers;
   }

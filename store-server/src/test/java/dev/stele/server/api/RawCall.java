@@ -2,6 +2,7 @@
 package dev.stele.server.api;
 
 import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.transport.call.Credentials;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -58,9 +59,9 @@ final class RawCall {
     return headers;
   }
 
-  /** What node {@code member} shows. */
+  /** What node {@code member} shows to n1. */
   static Metadata peerHeaders(String member, String secret) {
-    return headers(PeerIdentity.MEMBER_HEADER, member, PeerIdentity.SECRET_HEADER, secret);
+    return Credentials.of(new PeerIdentity(member, secret), "n1");
   }
 
   /**

@@ -21,8 +21,10 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.peer.RenewalForwarder;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.Vote;
+import dev.stele.server.transport.call.Credentials;
 import io.grpc.ClientInterceptors;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
@@ -216,7 +218,7 @@ final class RenewalForwarderTest {
             ClientInterceptors.intercept(
                 follower.channel(),
                 MetadataUtils.newAttachHeadersInterceptor(
-                    RawCall.peerHeaders("n3", TestNode.SECRET))));
+                    Credentials.of(new PeerIdentity("n3", TestNode.SECRET), follower.id))));
     assertThat(refusal(relayed.send(1, lease("a", 1))).reason()).isEqualTo(Reason.NOT_LEADER);
     assertThat(leader.leases.renewalsAsked).hasValue(0);
   }

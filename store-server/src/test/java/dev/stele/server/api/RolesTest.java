@@ -61,7 +61,7 @@ final class RolesTest {
   private static List<Metadata> strangers() {
     return List.of(
         peerHeaders("n2", "guessed"),
-        peerHeaders("n2", ""),
+        headers(PeerIdentity.MEMBER_HEADER, "n2", PeerIdentity.SECRET_HEADER, TestNode.SECRET),
         peerHeaders("n2", TestNode.SECRET + "x"),
         headers(PeerIdentity.MEMBER_HEADER, "n2"),
         headers(PeerIdentity.SECRET_HEADER, TestNode.SECRET),

@@ -202,7 +202,7 @@ final class TlsPortTest {
 
   private static Metadata proof(String caller) {
     PeerIdentity identity = new PeerIdentity(caller, TestNode.SECRET);
-    identity.neverSendSecret();
+
     Map<String, String> shown = identity.shownTo("n1");
     return headers(
         PeerIdentity.MEMBER_HEADER,

@@ -7,15 +7,17 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntSupplier;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,15 +25,15 @@ import org.jspecify.annotations.Nullable;
  * an HMAC, keyed with the cluster secret, over its own id and the id of the called node. The proof
  * is useless at any other node.
  *
- * <p>Nodes of the first release expect the secret itself. Such nodes can't run at feature level
- * {@link FeatureLevels#SECRET_STAYS_HERE}, so the level in this node's state shows whether one may
- * exist. Peers are not asked, because they could lie. Any thread.
+ * <p>Below feature level {@link FeatureLevels#SECRET_STAYS_HERE}, release 1.2.0 sends the secret
+ * instead of a proof. A node accepts that only during the rolling upgrade of such a cluster, and
+ * never sends it. Any thread.
  */
 public final class PeerIdentity {
   /** Call metadata that carries the caller's id. */
   public static final String MEMBER_HEADER = "stele-peer";
 
-  /** Call metadata that carries the secret, for nodes of the first release. */
+  /** Call metadata that carries the secret, from a 1.2.0 node at a low feature level. */
   public static final String SECRET_HEADER = "stele-peer-secret";
 
   /** Call metadata that carries the caller's proof. */
@@ -45,10 +47,9 @@ public final class PeerIdentity {
 
   private final String memberId;
   private volatile Known known;
-  private volatile IntSupplier featureLevel = () -> 0;
+  private volatile IntSupplier featureLevel = () -> FeatureLevels.SECRET_STAYS_HERE;
   private volatile String incarnation = "";
-  private volatile boolean sentSecret;
-  private volatile boolean neverSendsSecret;
+  private volatile boolean hadLowLevel;
 
   /**
    * The cluster's secrets, and the proofs derived from them.
@@ -137,31 +138,31 @@ public final class PeerIdentity {
    */
   public void useFeatureLevel(IntSupplier level) {
     featureLevel = level;
-  }
-
-  /** From now on the secret itself is sent to no node, whatever the feature level is. */
-  public void neverSendSecret() {
-    neverSendsSecret = true;
+    noteLevel();
   }
 
   /** The headers that authenticate this node to the node {@code called}. */
   public Map<String, String> shownTo(String called) {
-    if (!neverSendsSecret && mayMeetFirstRelease()) {
-      return Map.of(MEMBER_HEADER, memberId, SECRET_HEADER, secret());
-    }
     Known now = known;
     String proof =
         now.proofs().computeIfAbsent(called, id -> proof(now.secrets().get(0), memberId, id));
     return Map.of(MEMBER_HEADER, memberId, PROOF_HEADER, proof);
   }
 
-  /**
-   * Whether nodes of the first release may exist. A node without a state concludes that from the
-   * secret in other nodes' calls: only nodes of the cluster know it.
-   */
-  private boolean mayMeetFirstRelease() {
+  private int noteLevel() {
     int level = featureLevel.getAsInt();
-    return level == 0 ? sentSecret : level < FeatureLevels.SECRET_STAYS_HERE;
+    if (level > 0 && level < FeatureLevels.SECRET_STAYS_HERE) {
+      hadLowLevel = true;
+    }
+    return level;
+  }
+
+  /**
+   * A node without a state does not know the level. Peers apply a raise later than this node may,
+   * so a low level counts until this node restarts.
+   */
+  private boolean acceptsSecret() {
+    return noteLevel() == 0 || hadLowLevel;
   }
 
   /** The id of the node that calls this one with these headers. Empty if they don't prove it. */
@@ -173,11 +174,9 @@ public final class PeerIdentity {
     if (shownProof != null) {
       return isProof(member, shownProof) ? Optional.of(member) : Optional.empty();
     }
-    if (secrets().stream().noneMatch(secret -> Hmac.equal(secret, shownSecret))) {
-      return Optional.empty();
-    }
-    sentSecret = true;
-    return Optional.of(member);
+    return acceptsSecret() && secrets().stream().anyMatch(secret -> Hmac.equal(secret, shownSecret))
+        ? Optional.of(member)
+        : Optional.empty();
   }
 
   private boolean isProof(String member, String shown) {
@@ -215,9 +214,7 @@ public final class PeerIdentity {
 
   /** Proofs of knowledge of a secret (HMAC, RFC 2104, with SHA-256). */
   static final class Hmac {
-    private static final int BLOCK_BYTES = 64;
-    private static final int INNER = 0x36;
-    private static final int OUTER = 0x5c;
+    private static final String ALGORITHM = "HmacSHA256";
 
     private Hmac() {}
 
@@ -237,25 +234,13 @@ public final class PeerIdentity {
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
-      return HexFormat.of()
-          .formatHex(hmac(secret.getBytes(StandardCharsets.UTF_8), signed.toByteArray()));
-    }
-
-    /**
-     * HMAC as the RFC defines it. The JDK has it outside the package {@code java}, which ports are
-     * limited to.
-     */
-    private static byte[] hmac(byte[] key, byte[] text) {
-      byte[] block = Arrays.copyOf(key.length > BLOCK_BYTES ? sha256(key) : key, BLOCK_BYTES);
-      return sha256(padded(block, OUTER), sha256(padded(block, INNER), text));
-    }
-
-    private static byte[] padded(byte[] block, int with) {
-      byte[] padded = new byte[BLOCK_BYTES];
-      for (int i = 0; i < BLOCK_BYTES; i++) {
-        padded[i] = (byte) (block[i] ^ with);
+      try {
+        Mac mac = Mac.getInstance(ALGORITHM);
+        mac.init(new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), ALGORITHM));
+        return HexFormat.of().formatHex(mac.doFinal(signed.toByteArray()));
+      } catch (GeneralSecurityException e) {
+        throw new LinkageError("every JDK has " + ALGORITHM, e);
       }
-      return padded;
     }
 
     /** Compares two strings in a way that leaks nothing about them through timing. */
@@ -266,16 +251,8 @@ public final class PeerIdentity {
     }
 
     private static byte[] sha256(String text) {
-      return sha256(text.getBytes(StandardCharsets.UTF_8));
-    }
-
-    private static byte[] sha256(byte[]... parts) {
       try {
-        MessageDigest digest = MessageDigest.getInstance("SHA-256");
-        for (byte[] part : parts) {
-          digest.update(part);
-        }
-        return digest.digest();
+        return MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
       } catch (NoSuchAlgorithmException e) {
         throw new LinkageError("every JDK has SHA-256", e);
       }

@@ -4,17 +4,13 @@ package dev.stele.server.port;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.model.FeatureLevels;
-import dev.stele.server.port.PeerIdentity.Hmac;
-import java.nio.charset.StandardCharsets;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** The headers that nodes send to each other, and when they contain the secret. */
+/** The headers that nodes send to each other, and when the secret itself is accepted. */
 final class PeerIdentityTest {
   private static final String SECRET = "sixteen-characters-or-more";
 
@@ -57,40 +53,39 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void secretIsSentWhileFeatureLevelAllowsFirstRelease() {
-    caller.useFeatureLevel(() -> FeatureLevels.SECRET_STAYS_HERE - 1);
-    assertThat(caller.shownTo("n2")).containsEntry(PeerIdentity.SECRET_HEADER, SECRET);
-    assertThat(caller(called, caller.shownTo("n2"))).contains("n1");
-    caller.useFeatureLevel(() -> FeatureLevels.SECRET_STAYS_HERE);
-    assertThat(caller.shownTo("n2")).doesNotContainKey(PeerIdentity.SECRET_HEADER);
+  void secretIsNeverSent() {
+    caller.useFeatureLevel(() -> 1);
+    assertThat(caller.caller("n2", null, SECRET)).contains("n2");
+    assertThat(caller.shownTo("n2"))
+        .containsOnlyKeys(PeerIdentity.MEMBER_HEADER, PeerIdentity.PROOF_HEADER);
   }
 
   @Test
-  void nodeRequiringTlsNeverSendsSecret() {
-    caller.useFeatureLevel(() -> FeatureLevels.SECRET_STAYS_HERE - 1);
-    caller.neverSendSecret();
-    assertThat(caller.shownTo("n2").values()).noneMatch(value -> value.contains(SECRET));
-    assertThat(caller(called, caller.shownTo("n2"))).contains("n1");
-  }
-
-  @Test
-  void nodeWithoutStateSendsSecretOnlyAfterReceivingIt() {
-    assertThat(caller(called, Map.of(PeerIdentity.MEMBER_HEADER, "n1"))).isEmpty();
-    assertThat(called.caller("n1", null, "a guess")).isEmpty();
-    assertThat(called.shownTo("n1")).doesNotContainKey(PeerIdentity.SECRET_HEADER);
+  void secretIsRefusedOnceANewClusterHasItsLevel() {
+    AtomicInteger level = new AtomicInteger();
+    called.useFeatureLevel(level::get);
     assertThat(called.caller("n1", null, SECRET)).contains("n1");
-    assertThat(called.shownTo("n1")).containsEntry(PeerIdentity.SECRET_HEADER, SECRET);
+    level.set(FeatureLevels.SECRET_STAYS_HERE);
+    assertThat(called.caller("n1", null, SECRET)).isEmpty();
   }
 
   @Test
-  void proofMatchesJdkHmac() throws Exception {
-    for (String secret : List.of(SECRET, "x".repeat(64), "x".repeat(65), "x".repeat(256))) {
-      Mac mac = Mac.getInstance("HmacSHA256");
-      mac.init(new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), "HmacSHA256"));
-      byte[] signed = "\0\4call\0\2n1".getBytes(StandardCharsets.UTF_8);
-      assertThat(Hmac.of(secret, "call", "n1"))
-          .isEqualTo(HexFormat.of().formatHex(mac.doFinal(signed)));
-    }
+  void secretIsAcceptedThroughoutAnUpgradeFromALowLevel() {
+    AtomicInteger level = new AtomicInteger(FeatureLevels.SECRET_STAYS_HERE - 1);
+    called.useFeatureLevel(level::get);
+    level.incrementAndGet();
+    assertThat(called.caller("n1", null, SECRET)).contains("n1");
+    assertThat(called.caller("n1", null, "a guess")).isEmpty();
+    assertThat(called.caller("n1", null, null)).isEmpty();
+  }
+
+  /** Every release must compute the same proof. */
+  @Test
+  void proofHasGoldenBytes() {
+    assertThat(caller.shownTo("n2"))
+        .containsEntry(
+            PeerIdentity.PROOF_HEADER,
+            "d563abdf3b494fe1c2dbb98d8621cdbafdea6ed511df76029415c45a70d0d4e3");
   }
 
   @Test

@@ -12,7 +12,6 @@ import dev.stele.proto.peer.v1.ConfirmedIndexResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.TermQueries.TermAnswer;
-import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
@@ -72,14 +71,6 @@ final class ConfirmationChannelsTest {
     assertThat(callers).containsExactly("n0 null");
     assertThat(links.confirmedIndex("n1", Optional.empty(), in(10_000)).get())
         .isEqualTo(new ConfirmedIndex(7, 99));
-  }
-
-  @Test
-  void secretIsSentWhileFeatureLevelAllowsFirstRelease() throws Exception {
-    identity.useFeatureLevel(() -> FeatureLevels.SECRET_STAYS_HERE - 1);
-    connect(listen(0));
-    links.ask("n1", 7, in(10_000)).get();
-    assertThat(callers).containsExactly("n0 secret");
   }
 
   @Test
