@@ -23,8 +23,7 @@ public interface Cluster {
   /**
    * Records that a full backup has just been stored, which resets the metric {@code
    * stele_backup_age_seconds}. {@code stele snapshot save} and {@code publish} do this themselves.
-   * Needs the role {@code backup} or {@code admin}. Nodes of earlier releases reject it with {@link
-   * dev.stele.client.error.InvalidRequestException}.
+   * Needs the role {@code backup} or {@code admin}.
    */
   default CompletableFuture<Void> reportBackup() {
     return CompletableFuture.failedFuture(new UnsupportedOperationException("reportBackup"));

@@ -338,11 +338,9 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public CompletableFuture<CallerName> whoAmI() {
     CompletableFuture<CallerName> hello = name(HelloMethods.HELLO);
-    // Hello requires a role. Older nodes lack WhoAmI, so if that fails too, report Hello's error.
-    return hello.exceptionallyCompose(refused ->
-        refused instanceof ForbiddenException
-            ? name(ClusterMethods.WHO_AM_I).exceptionallyCompose(again -> hello)
-            : hello);
+    // Hello requires a role.
+    return hello.exceptionallyCompose(
+        refused -> refused instanceof ForbiddenException ? name(ClusterMethods.WHO_AM_I) : hello);
   }
 
   @Override

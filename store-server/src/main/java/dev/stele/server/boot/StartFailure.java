@@ -4,6 +4,7 @@ package dev.stele.server.boot;
 import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
+import dev.stele.server.consensus.OldLeaderException;
 import dev.stele.server.consensus.entry.CorruptEntryException;
 import dev.stele.server.consensus.entry.NewerEntryException;
 import dev.stele.server.consensus.entry.UnsupportedLevelException;
@@ -68,11 +69,13 @@ final class StartFailure {
                     || (it instanceof StoreFault && it.getCause() == null));
   }
 
-  /** Whether the log or the store needs a newer release. */
+  /** Whether the log or the store needs a newer release, or the leader an older one. */
   static boolean isOutdated(Throwable thrown) {
     return DiskFault.chain(thrown).stream()
-        .anyMatch(
-            it -> it instanceof UnsupportedLevelException || it instanceof NewerEntryException);
+        .anyMatch(it ->
+            it instanceof UnsupportedLevelException
+                || it instanceof NewerEntryException
+                || it instanceof OldLeaderException);
   }
 
   /** Whether damaged files of the log or the store are the cause. */

@@ -89,6 +89,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   private final ScheduledExecutorService maintenance;
   private final ExecutorService releases;
   private final HealthMonitor health;
+  private final PeerVersions versions;
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile BooleanSupplier overloaded = () -> false;
 
@@ -148,6 +149,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.place = new OwnPlace(identity, host.lifecycle(), raft, membership, channels, ticker);
     this.downloader = downloader(identity, settings.tls(), groupId, host.copies(), ticker, meters);
     this.health = new HealthMonitor(settings.selfId(), raft, this::copying, host.alarms(), faults);
+    this.versions = new PeerVersions(settings.selfId(), channels::memberStatus, faults, ticker);
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);
   }
 
@@ -513,6 +515,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
             new IllegalStateException(
                 "no reachable peer reports that this node was removed. Check the log for earlier errors"));
       }
+      versions.maintain(raft.cluster().nodes());
       membership.maintain();
       raft.maintain();
       health.wakeIfNeeded();

@@ -249,14 +249,9 @@ final class Inquiry {
   private Found found(BelongingResponse answer, Optional<NodeAddress> listed, boolean takesPart) {
     ClusterConfiguration cluster = raft.cluster();
     boolean isElsewhere = listed.filter(at -> !at.equals(parts.settings().self())).isPresent();
-    if (!answer.hasCallBack() && answer.getProcess() != 0) {
-      return takesPart ? Found.UNCHECKED : Found.NO_ANSWER;
-    }
     if (!answer.hasCallBack()) {
-      // Up to release 1.1.0, only the peer's address for this node shows whether it is a copy.
-      return isElsewhere && cluster.hasMoved() && cluster.addresses().isEdited(self)
-          ? Found.NOBODY
-          : Found.UNCHECKED;
+      // A peer that is starting or stopping reports no process.
+      return takesPart || answer.getProcess() == 0 ? Found.UNCHECKED : Found.NO_ANSWER;
     }
     if (answer.getCallBack().getProcess() == witness.process()) {
       return Found.SELF;

@@ -6,18 +6,13 @@ import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.port.Leadership;
-import dev.stele.server.port.Membership.Members;
-import dev.stele.server.port.NodeAddress;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntSupplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** What this node knows about the members while it leads. Any thread. */
 final class LeaderView {
@@ -28,11 +23,6 @@ final class LeaderView {
 
   /** A node that is silent for twice as long is considered dead. */
   private final Duration electionTimeout;
-
-  /** A leader of the first release does not record whom it removes. */
-  private final Set<String> vanished = new HashSet<>();
-
-  private Members last = new Members(-1, false, List.of(), List.of(), List.of());
 
   LeaderView(ConsensusSettings settings, RatisNode raft) {
     this.self = settings.selfId();
@@ -74,29 +64,9 @@ final class LeaderView {
         alive,
         withData,
         behind,
-        gone(),
+        Set.copyOf(cluster.removed()),
         cluster.raftIds(),
         cluster.intents(),
         featureLevel.getAsInt());
-  }
-
-  /** Call this periodically, so that it sees each configuration. */
-  synchronized void noteRemovals() {
-    Members now = cluster.members();
-    if (now.committed() && now.index() > last.index() && now.leaving().isEmpty()) {
-      Stream.of(last.voters(), last.learners())
-          .flatMap(List::stream)
-          .map(NodeAddress::id)
-          .filter(id -> !now.lists(id))
-          .forEach(vanished::add);
-      last = now;
-    }
-  }
-
-  private synchronized Set<String> gone() {
-    noteRemovals();
-    return Stream.of(vanished, cluster.removed())
-        .flatMap(Set::stream)
-        .collect(Collectors.toUnmodifiableSet());
   }
 }

@@ -31,7 +31,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final ConsensusSettings settings;
   private final Lifecycle lifecycle;
   private final RatisNode raft;
-  private final LeaderView view;
+
   private final MembershipChanges changes;
   private final Repairer repairer;
   private final MoveRecorder moves;
@@ -54,7 +54,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     this.settings = settings;
     this.lifecycle = lifecycle;
     this.raft = raft;
-    this.view = new LeaderView(settings, raft);
+    LeaderView view = new LeaderView(settings, raft);
     this.thread =
         Executors.newSingleThreadScheduledExecutor(
             WorkerThread.named("stele-membership-" + settings.selfId()));
@@ -75,7 +75,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
 
   /** Called periodically; may block on the disk. */
   void maintain() {
-    view.noteRemovals();
+
     repairer.maintain();
     inquiry.maintain();
   }

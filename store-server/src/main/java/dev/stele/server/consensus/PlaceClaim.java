@@ -95,8 +95,7 @@ public final class PlaceClaim {
                 peer,
                 ("the cluster has another address for it, %s, and the leader has not answered"
                         + " its request to change that. Check that this node can reach the"
-                        + " leader. A leader of release 1.1.0 or earlier cannot change it:"
-                        + " upgrade the cluster, or replace this node under a new id")
+                        + " leader")
                     .formatted(old.api())));
   }
 

@@ -163,9 +163,7 @@ public final class RocksStateStore implements StateStore {
   public static boolean isIn(Path directory) throws IOException {
     StoreDirectory layout = new StoreDirectory(directory, DurableFiles.REAL);
     OptionalInt live = layout.live();
-    return live.isPresent()
-        ? StoreDirectory.isDatabase(layout.database(live.getAsInt()))
-        : layout.isOfOldLayout();
+    return live.isPresent() && StoreDirectory.isDatabase(layout.database(live.getAsInt()));
   }
 
   /**

@@ -80,14 +80,6 @@ final class StoreDirectory {
     return Files.exists(folder.resolve(ESSENTIAL));
   }
 
-  /**
-   * Whether a build from before the first release wrote this store. It had RocksDB's files directly
-   * in this folder.
-   */
-  boolean isOfOldLayout() {
-    return isDatabase(directory);
-  }
-
   /** The number of the database in use. Empty if there has never been one. */
   OptionalInt live() throws IOException {
     Path file = directory.resolve(LIVE);
@@ -258,12 +250,7 @@ final class StoreDirectory {
         throw new StoreFault("cannot create " + layout.directory(), e);
       }
       try {
-        if (layout.isOfOldLayout()) {
-          throw new StoreFault(
-              ("cannot open %s: its layout is not supported. Run the version that wrote it: a"
-                      + " build from before the first release")
-                  .formatted(layout.directory()));
-        }
+
         OptionalInt live = layout.live();
         return live.isPresent()
             ? existing(layout, live.getAsInt(), settings)

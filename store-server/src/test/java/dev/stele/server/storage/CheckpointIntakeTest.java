@@ -369,17 +369,6 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aStoreOfTheOldLayoutIsRefusedAndLeftAsItIs() throws IOException {
-    Path old = directory.resolve("old");
-    Copying.copyFolder(directory.resolve("source/db-1"), old);
-    assertThat(RocksStateStore.isIn(old)).isTrue();
-    assertThatThrownBy(() -> Copying.open(old))
-        .hasMessageContaining("the version that wrote it: a build from before the first release");
-    assertThat(old.resolve("CURRENT")).exists();
-    assertThat(old.resolve("live")).doesNotExist();
-  }
-
-  @Test
   void openStoreIsProtectedFromCleanupByOthers() throws Exception {
     Copying.copy(ahead, store.intake());
     try (var checkpoint = store.checkpoints().take()) {

@@ -187,8 +187,7 @@ final class RejoinTest {
     cluster.restart(1);
     awaitUnready(2, "disaster-recovery.md");
     awaitUnready(2, "is not a member, or has lost its data. A new node needs `stele cluster add`");
-    // A leader that never calls looks the same to the node as no leader.
-    awaitUnready(2, "A leader of release 0.4.0 or earlier repairs no node");
+
     assertThat(cluster.node(1).awaitReady(Duration.ofSeconds(5))).isFalse();
     assertThat(cluster.node(2).leadership().standing().term()).isZero();
     cluster.restart(0);

@@ -4,7 +4,6 @@ package dev.stele.cli.command.snapshot;
 import dev.stele.cli.Durations;
 import dev.stele.cli.Terminal;
 import dev.stele.client.StoreClient;
-import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.snapshot.Saved;
 import java.time.Duration;
 import java.util.Objects;
@@ -49,12 +48,9 @@ public final class SnapshotCommand {
       client.cluster().reportBackup().join();
     } catch (CompletionException failed) {
       Throwable why = Objects.requireNonNullElse(failed.getCause(), failed);
-      // A node of an earlier release has no such metric.
-      if (!(why instanceof InvalidRequestException)) {
-        terminal.note(
-            "the backup is complete, but stele_backup_age_seconds was not reset: "
-                + why.getMessage());
-      }
+      terminal.note(
+          "the backup is complete, but stele_backup_age_seconds was not reset: "
+              + why.getMessage());
     }
   }
 }

@@ -229,8 +229,7 @@ public sealed interface State {
       if (repairObstacle == null) {
         return "it waits for a leader to repair it. That needs a quorum of the other voters: if they"
             + " are lost, see docs/operations/disaster-recovery.md. At a new address, it also needs"
-            + " a running member in cluster.nodes. A leader of release 0.4.0 or"
-            + " earlier repairs no node: upgrade the cluster, or replace this node under a new id";
+            + " a running member in cluster.nodes";
       }
       return repairObstacle.isEmpty() ? "the leader is repairing it" : repairObstacle;
     }

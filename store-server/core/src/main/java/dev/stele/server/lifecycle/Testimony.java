@@ -33,7 +33,7 @@ public record Testimony(
     /** Another process that takes part in Raft with the same id. */
     TWIN,
     NOBODY,
-    /** The peer cannot check: it runs release 1.1.0, or has missed this node's addition or move. */
+    /** The peer cannot check: it is restarting, or has missed this node's addition or move. */
     UNCHECKED,
     /** The peer did not respond. */
     NO_ANSWER

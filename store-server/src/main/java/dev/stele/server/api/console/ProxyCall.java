@@ -2,7 +2,6 @@
 package dev.stele.server.api.console;
 
 import com.google.protobuf.Message;
-import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatchResponse;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
@@ -18,8 +17,6 @@ import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -38,9 +35,6 @@ final class ProxyCall implements InboundCall.Listener {
   private final ProxyNodes nodes;
   private final boolean isUnary;
   private final @Nullable Deadline deadline;
-
-  /** The ids of the watches that have not ended, and whether the node has confirmed each. */
-  private final Map<Long, Boolean> watches = new HashMap<>();
 
   private @Nullable ClientCall<Message, Message> node;
   private boolean awaitsNode;
@@ -91,11 +85,7 @@ final class ProxyCall implements InboundCall.Listener {
   @Override
   public void message(byte[] encoded) {
     Message request = RequestBytes.parse(page.rpc().prototype(), encoded, true);
-    if (request instanceof WatchRequest watch
-        && (watch.hasCreate()
-            || watch.getRequestCase() == WatchRequest.RequestCase.REQUEST_NOT_SET)) {
-      watches.putIfAbsent(watch.getCreate().getWatchId(), false);
-    }
+
     if (node != null) {
       node.sendMessage(request);
     }
@@ -141,8 +131,7 @@ final class ProxyCall implements InboundCall.Listener {
       awaitsPage = false;
       node.request(1);
     }
-    // A node up to release 1.1.0 would end the watches with the requests.
-    if (requestsEnded && watches.isEmpty() && !halfClosed) {
+    if (requestsEnded && !halfClosed) {
       halfClosed = true;
       node.halfClose();
     }
@@ -151,16 +140,10 @@ final class ProxyCall implements InboundCall.Listener {
   private final class Responses extends ClientCall.Listener<Message> {
     @Override
     public void onMessage(Message response) {
-      if (response instanceof WatchResponse watch) {
-        switch (watch.getResponseCase()) {
-          case CREATED -> watches.put(watch.getWatchId(), true);
-          case REFUSED -> watches.remove(watch.getWatchId(), false);
-          case ENDED -> watches.remove(watch.getWatchId());
-          default -> {}
-        }
-        if (watch.hasProgress() && !watch.getProgress().getLeaderKnown()) {
-          nodes.suspect();
-        }
+      if (response instanceof WatchResponse watch
+          && watch.hasProgress()
+          && !watch.getProgress().getLeaderKnown()) {
+        nodes.suspect();
       }
       page.send(ResponseBytes.of(response));
       awaitsPage = true;

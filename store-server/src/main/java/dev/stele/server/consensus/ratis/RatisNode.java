@@ -339,13 +339,13 @@ public final class RatisNode {
 
   /**
    * Asks another node for its term, over the connection that this leader's appends use. Fails when
-   * there is none, or when that node is of an older release. Any thread.
+   * there is none. Any thread.
    */
   public CompletableFuture<Long> askTerm(String member) {
     return TransportType.askTerm(server, member);
   }
 
-  /** The same for another node's wall clock; 0 if its release does not report it. */
+  /** The same for another node's wall clock. */
   public CompletableFuture<Long> askClock(String member) {
     return TransportType.askClock(server, member);
   }

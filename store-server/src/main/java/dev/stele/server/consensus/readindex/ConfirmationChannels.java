@@ -12,6 +12,7 @@ import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.peer.v1.PeerGrpc.PeerStub;
 import dev.stele.proto.peer.v1.RejoinQuery;
+import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQueries;
 import dev.stele.server.core.model.ClusterIdentity;
@@ -268,6 +269,14 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
           Metadata trailers = failure == null ? null : Status.trailersFromThrowable(failure);
           return Optional.ofNullable(trailers).map(given -> given.get(INTRODUCTION));
         });
+  }
+
+  /** Asks a member for its status, over the connection that reads use. */
+  public CompletableFuture<NodeStatus> memberStatus(String member, long deadlineNanos) {
+    NodeRequest request = NodeRequest.newBuilder().setGroupId(groupId).build();
+    return this.<NodeResponse>call(
+            member, deadlineNanos, (peer, observer) -> peer.node(request, observer))
+        .thenApply(NodeResponse::getStatus);
   }
 
   /** Asks a node for its status. It need not be in the configuration yet. */

@@ -106,8 +106,7 @@ public final class MemberChanges {
   public CompletableFuture<CallResult<MemberAddResponse>> add(Call call, MemberAddRequest request) {
     requireServed("add");
     return EtcdLeader.then(
-        // Checked here too, because a leader of release 1.1.0 would refuse without naming a step.
-        EtcdLeader.then(checkScheme(call, request), allowed -> additions.call(call, request)),
+        additions.call(call, request),
         added ->
             context
                 .readIndex()
@@ -146,7 +145,7 @@ public final class MemberChanges {
             return updated();
           }
           EtcdErrors.requireLevel(context.store().meta(), FeatureLevels.MEMBER_UPDATES);
-          // Checked here, because a leader of release 1.1.0 would refuse without naming a step.
+
           return EtcdLeader.then(
               EtcdLeader.then(
                   schemes.check(node.id(), url, call.deadlineNanos()),

@@ -101,11 +101,7 @@ public final class PeerSchemes {
   }
 
   private static void require(String name, EtcdPeerTls tls, boolean needsCertificate) {
-    if (tls == EtcdPeerTls.ETCD_PEER_TLS_UNSPECIFIED) {
-      throw EtcdErrors.invalid(
-          "member %s runs a release before 1.2, in which all peer URLs have the same scheme: upgrade every member first"
-              .formatted(name));
-    }
+
     if (needsCertificate && tls == EtcdPeerTls.ETCD_PEER_TLS_OFF) {
       throw EtcdErrors.invalid(
           ("member %s has no usable peer certificate: first restart each member with its current"

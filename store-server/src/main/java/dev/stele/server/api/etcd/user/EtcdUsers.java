@@ -170,7 +170,14 @@ public final class EtcdUsers {
 
   private <Q extends Message, R extends Message> void query(
       MethodDescriptor<Q, R> method, BiFunction<Accounts, Q, R> query) {
-    declare(method, Repeat.READ, (call, request) -> CallResult.now(request), query);
+    // Any node or relay can answer.
+    declare(
+        method,
+        UnaryCall.Access.READ,
+        (call, request) ->
+            EtcdLeader.then(
+                run(call, method.getFullMethodName(), all -> query.apply(all, request)),
+                response -> CallResult.now(withHeader(response))));
   }
 
   private <Q extends Message, R extends Message> void change(
@@ -178,53 +185,46 @@ public final class EtcdUsers {
     change(method, (call, request) -> CallResult.now(request), change);
   }
 
-  private <Q extends Message, R extends Message> void change(
-      MethodDescriptor<Q, R> method, Handler<Q, Q> prepare, BiConsumer<Accounts, Q> change) {
-    declare(
-        method,
-        Repeat.NEVER,
-        prepare,
-        (accounts, request) -> {
-          change.accept(accounts.asAdmin(), request);
-          return empty(method.getResponseMarshaller());
-        });
-  }
-
   /**
    * @param prepare runs on the node that receives the call
-   * @param body runs on the leader, unless it only reads
+   * @param change runs on the leader
    */
-  private <Q extends Message, R extends Message> void declare(
-      MethodDescriptor<Q, R> method,
-      Repeat repeat,
-      Handler<Q, Q> prepare,
-      BiFunction<Accounts, Q, R> body) {
+  private <Q extends Message, R extends Message> void change(
+      MethodDescriptor<Q, R> method, Handler<Q, Q> prepare, BiConsumer<Accounts, Q> change) {
     String name = method.getFullMethodName();
+    R done = empty(method.getResponseMarshaller());
+    BiFunction<Accounts, Q, R> body =
+        (accounts, request) -> {
+          change.accept(accounts.asAdmin(), request);
+          return done;
+        };
     Operation<Q, R> operation =
         leader.operation(
             name,
             empty(method.getRequestMarshaller()),
-            empty(method.getResponseMarshaller()),
+            done,
             (call, request) ->
                 requests.atLeader(
                     call,
-                    repeat,
+                    Repeat.NEVER,
                     () -> inTurn(call, () -> run(call, name, all -> body.apply(all, request)))));
+    declare(
+        method,
+        UnaryCall.Access.WRITE,
+        (call, request) ->
+            EtcdLeader.then(
+                EtcdLeader.then(
+                    prepare.handle(call, request), ready -> operation.call(call, ready)),
+                response -> applied(call, response)));
+  }
+
+  private <Q extends Message, R extends Message> void declare(
+      MethodDescriptor<Q, R> method, UnaryCall.Access effect, Handler<Q, R> served) {
     Handler<Q, R> handler =
         (call, request) -> {
           EtcdErrors.requireLevel(context.store().meta(), FeatureLevels.ETCD_USERS);
-          if (repeat == Repeat.READ) {
-            // Any node or relay can answer. The operation serves followers of earlier releases.
-            return EtcdLeader.then(
-                run(call, name, all -> body.apply(all, request)),
-                response -> CallResult.now(withHeader(response)));
-          }
-          return EtcdLeader.then(
-              EtcdLeader.then(prepare.handle(call, request), ready -> operation.call(call, ready)),
-              response -> applied(call, response));
+          return served.handle(call, request);
         };
-    UnaryCall.Access effect =
-        repeat == Repeat.READ ? UnaryCall.Access.READ : UnaryCall.Access.WRITE;
     rows.add(service -> service.add(method, Role.BY_REQUEST, effect, handler));
   }
 

@@ -43,9 +43,6 @@ public final class RatisInternals {
   /** The patches rely on the locking of this version, which no lookup can check. */
   static final String VERSION = "3.3.1";
 
-  /** Has the same locking. Applications pinned it for earlier releases of Stele. */
-  private static final String EARLIER_VERSION = "3.3.0";
-
   /** Not a literal, because stele-testing relocates Ratis. */
   private static final String RATIS =
       RaftServer.class.getPackageName().replaceFirst("\\.server$", "");
@@ -219,7 +216,7 @@ public final class RatisInternals {
   static RatisInternals verify(ClassLoader loader) {
     // Repackaging can drop the version. Then only the members are checked.
     String version = version(loader).orElse(VERSION);
-    if (!version.equals(VERSION) && !version.equals(EARLIER_VERSION)) {
+    if (!version.equals(VERSION)) {
       throw unsupported("the class path has Ratis " + version, null);
     }
     try {

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * for.
  *
  * <p>Later traffic is neither signed nor encrypted, unless the two nodes first agree on TLS. The
- * called node offers TLS in the call number of its challenge, which nodes of older releases ignore.
+ * called node offers TLS in the call number of its challenge.
  *
  * @param group id of the Raft group
  */
@@ -59,15 +59,10 @@ record Handshake(PeerIdentity identity, String group) {
   /** The call number of a challenge whose sender accepts TLS. */
   static final long TLS_OFFERED = 1;
 
-  /**
-   * The call number of a welcome whose sender answers {@link FrameKind#TERM}. Nodes of older
-   * releases have a zero there, and skip it.
-   */
+  /** The call number of a welcome. Without it, release 1.2.0 sends no {@link FrameKind#TERM}. */
   static final long TERM_ANSWERED = 1;
 
-  /**
-   * The call number of a claim whose sender accepts {@link FrameKind#PROGRESS}, in the same way.
-   */
+  /** The call number of a claim. Without it, release 1.2.0 sends no {@link FrameKind#PROGRESS}. */
   static final long PROGRESS_WANTED = 1;
 
   private static final String ALGORITHM = "HmacSHA256";
@@ -359,7 +354,7 @@ record Handshake(PeerIdentity identity, String group) {
         welcomed = true;
         frames.proved();
         context.pipeline().addBefore(context.name(), "answers", connection.answers());
-        connection.welcomed(this, context.channel(), number == TERM_ANSWERED);
+        connection.welcomed(this, context.channel());
       } else {
         throw new IOException(
             "peer "
@@ -459,11 +454,11 @@ record Handshake(PeerIdentity identity, String group) {
       ByteBuf frame = (ByteBuf) message;
       try {
         FrameKind kind = FrameKind.of(frame.readByte());
-        long number = frame.readLong();
+        frame.skipBytes(Long.BYTES);
         if (kind == FrameKind.TLS && engine == null) {
           encrypt(context);
         } else if (kind == FrameKind.CLAIM) {
-          claimed(context, frame, number == PROGRESS_WANTED);
+          claimed(context, frame);
         } else {
           throw new IOException("the peer sent " + kind + " before it authenticated");
         }
@@ -515,8 +510,7 @@ record Handshake(PeerIdentity identity, String group) {
       DenialCheck.begin(settings, RaftIds.node(raftId), engine, context.channel());
     }
 
-    private void claimed(ChannelHandlerContext context, ByteBuf frame, boolean wantsProgress)
-        throws IOException {
+    private void claimed(ChannelHandlerContext context, ByteBuf frame) throws IOException {
       byte[] claim = new byte[frame.readableBytes()];
       frame.readBytes(claim);
       settings.history().requireRaft();
@@ -537,8 +531,7 @@ record Handshake(PeerIdentity identity, String group) {
         throw new IOException("cannot admit peer " + node + ": too many inbound connections");
       }
       frames.proved();
-      InboundConnection known =
-          new InboundConnection(settings, node, context.channel(), wantsProgress);
+      InboundConnection known = new InboundConnection(settings, node, context.channel());
       frames.onPartialFrame(() -> requests.arriving(known));
       caller = known;
       context.pipeline().addBefore(context.name(), "requests", requests.of(known));

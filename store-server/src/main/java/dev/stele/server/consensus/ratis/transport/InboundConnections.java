@@ -102,15 +102,13 @@ final class InboundConnections {
     private final Runnable drain = this::drain;
     private final Queue<Outgoing> outgoing = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean draining = new AtomicBoolean();
-    private final boolean wantsProgress;
+
     private volatile long wantCommitsAgainNanos;
 
     /** When a frame was first seen incomplete, or last reported as such. Belongs to the loop. */
     OptionalLong partialSinceNanos = OptionalLong.empty();
 
-    InboundConnection(
-        TransportSettings settings, String node, Channel channel, boolean wantsProgress) {
-      this.wantsProgress = wantsProgress;
+    InboundConnection(TransportSettings settings, String node, Channel channel) {
       this.wantCommitsAgainNanos = settings.ticker().nanos();
       this.node = node;
       this.nodeBytes = ByteString.copyFromUtf8(node);
@@ -159,14 +157,12 @@ final class InboundConnections {
 
     /** Reports that a request is still arriving. */
     void progress() {
-      if (wantsProgress) {
-        send(new Outgoing(FrameKind.PROGRESS, 0, null, null));
-      }
+      send(new Outgoing(FrameKind.PROGRESS, 0, null, null));
     }
 
     /** Asks the leader to report commits at once, unless it still does. Any thread. */
     void wantCommits(long nowNanos) {
-      if (wantsProgress && nowNanos - wantCommitsAgainNanos >= 0) {
+      if (nowNanos - wantCommitsAgainNanos >= 0) {
         wantCommitsAgainNanos = nowNanos + AppendPipeline.EAGER_NANOS / 2;
         send(new Outgoing(FrameKind.WANT_COMMITS, 0, null, null));
       }

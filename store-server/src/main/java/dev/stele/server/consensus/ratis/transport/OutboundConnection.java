@@ -76,7 +76,6 @@ final class OutboundConnection {
 
   private boolean unreachable;
   private boolean avoidsTls;
-  private boolean answersTerm;
 
   OutboundConnection(
       TransportSettings settings,
@@ -205,21 +204,15 @@ final class OutboundConnection {
   }
 
   /**
-   * Asks the peer for its term and its wall clock. Fails at once when there is no connection, or
-   * when the peer is of an older release and does not know the question. Any thread.
+   * Asks the peer for its term and its wall clock. Fails at once when there is no connection. Any
+   * thread.
    */
   CompletableFuture<TermIndexProto> askTerm(MessageLite request) {
     Reply<TermIndexProto> reply = new Reply<>();
     Runnable query =
         () -> {
-          if (answersTerm) {
-            call(FrameKind.TERM, request, TermIndexProto.parser(), reply);
-            flush();
-          } else {
-            reply.failed(
-                new IOException(
-                    "peer " + peer + " does not support term queries on this connection"));
-          }
+          call(FrameKind.TERM, request, TermIndexProto.parser(), reply);
+          flush();
         };
     if (!onLoop(query)) {
       reply.failed(new IOException("this node is stopping"));
@@ -352,19 +345,15 @@ final class OutboundConnection {
             });
   }
 
-  /**
-   * Both sides have authenticated.
-   *
-   * @param knowsTerm whether the peer supports term requests
-   */
-  void welcomed(CallerHandshake by, Channel connected, boolean knowsTerm) {
+  /** Both sides have authenticated. */
+  void welcomed(CallerHandshake by, Channel connected) {
     if (by != attempt) {
       Io.close(connected);
       return;
     }
     state = State.UP;
     channel = connected;
-    answersTerm = knowsTerm;
+
     failures = 0;
     contactNanos = settings.ticker().nanos();
     if (unreachable) {

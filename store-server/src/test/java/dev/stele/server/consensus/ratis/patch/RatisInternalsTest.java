@@ -36,11 +36,6 @@ final class RatisInternalsTest {
   }
 
   @Test
-  void versionOfEarlierReleasesIsAccepted() {
-    assertThat(RatisInternals.verify(new OtherRatis("3.3.0", ""))).isNotNull();
-  }
-
-  @Test
   void aRepackagedRatisWithoutAVersionIsAccepted() {
     assertThat(RatisInternals.verify(new OtherRatis(null, ""))).isNotNull();
   }

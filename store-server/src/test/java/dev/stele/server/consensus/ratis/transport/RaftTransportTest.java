@@ -220,32 +220,6 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeOfAnEarlierReleaseIsNotAskedForItsTerm() throws Exception {
-    RaftTransport n1 = started("n1", "secret", at1);
-    try (ServerSocket earlier = new ServerSocket()) {
-      earlier.bind(HostPort.of(at2).resolve());
-      earlier.setSoTimeout((int) MAX_WAIT.toMillis());
-      CompletableFuture<Long> voted =
-          CompletableFuture.supplyAsync(() -> {
-            try {
-              return n1.requestVote(vote("n1", "n2", 7)).getTerm();
-            } catch (IOException e) {
-              throw new UncheckedIOException(e);
-            }
-          });
-      RawPeer n2 = RawPeer.accept(earlier.accept(), new PeerIdentity("n2", "secret"), GROUP);
-      peers.add(n2);
-      n2.vote(
-          RequestVoteRequestProto.parser(),
-          asked -> RequestVoteReplyProto.newBuilder().setTerm(asked.getCandidateTerm()).build());
-      assertThat(voted.get(20, TimeUnit.SECONDS)).isEqualTo(7);
-      assertThatThrownBy(() -> n1.askTerm("n2").get(20, TimeUnit.SECONDS))
-          .hasCauseInstanceOf(IOException.class)
-          .hasMessageContaining("does not support term queries");
-    }
-  }
-
-  @Test
   void latestLoggedAddressIsUsedUnlessConfigured() throws Exception {
     RaftTransport transport = started("n1", "secret", at1);
     transport.addRaftPeers(List.of(peer("n3", "127.0.0.1:1")));
@@ -431,7 +405,7 @@ final class RaftTransportTest {
     started("n1", "secret", at1);
     RawPeer leader = RawPeer.open(at1);
     peers.add(leader);
-    leader.asksForProgress = true;
+    leader.readsNotices = true;
     leader.greet(new PeerIdentity("n2", "secret"), GROUP, "n1");
     leader.append(append(5));
     assertThat(leader.read().kind()).isEqualTo(FrameKind.ANSWER);

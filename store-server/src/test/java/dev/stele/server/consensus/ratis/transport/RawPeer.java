@@ -33,8 +33,8 @@ public final class RawPeer implements AutoCloseable {
   private final DataOutputStream out;
   private long nextCall;
 
-  /** Whether its claim accepts reports of progress and requests for commits. */
-  boolean asksForProgress;
+  /** Whether it reads reports of progress and requests for commits, instead of skipping them. */
+  boolean readsNotices;
 
   RawPeer(Socket socket) throws IOException {
     this.socket = socket;
@@ -107,8 +107,7 @@ public final class RawPeer implements AutoCloseable {
     Handshake greeting = new Handshake(identity, group);
     ByteString theirs = Handshake.readChallenge(read(FrameKind.CHALLENGE).payload());
     Parties parties = new Parties(identity.memberId(), called, Handshake.nonce(), theirs);
-    write(
-        FrameKind.CLAIM, asksForProgress ? Handshake.PROGRESS_WANTED : 0, greeting.claim(parties));
+    write(FrameKind.CLAIM, Handshake.PROGRESS_WANTED, greeting.claim(parties));
     byte[] proof = read(FrameKind.WELCOME).payload();
     if (!greeting.matches(Part.CALLED, parties, proof)) {
       throw new IOException("who answers is not " + called);
@@ -124,7 +123,7 @@ public final class RawPeer implements AutoCloseable {
     peer.write(FrameKind.CHALLENGE, 0, Handshake.challenge(nonce));
     byte[] claim = peer.read(FrameKind.CLAIM).payload();
     greeting.readClaim(claim, nonce);
-    peer.write(FrameKind.WELCOME, 0, greeting.welcome(claim, nonce));
+    peer.write(FrameKind.WELCOME, Handshake.TERM_ANSWERED, greeting.welcome(claim, nonce));
     return peer;
   }
 
@@ -183,8 +182,9 @@ public final class RawPeer implements AutoCloseable {
     int length = in.readInt();
     FrameKind kind = FrameKind.of(in.readByte());
     long call = in.readLong();
-    return new Frame(
-        kind, call, ByteString.copyFrom(in.readNBytes(length - FrameCodec.HEADER_BYTES)));
+    ByteString content = ByteString.copyFrom(in.readNBytes(length - FrameCodec.HEADER_BYTES));
+    boolean isNotice = kind == FrameKind.PROGRESS || kind == FrameKind.WANT_COMMITS;
+    return isNotice && !readsNotices ? read() : new Frame(kind, call, content);
   }
 
   private Frame read(FrameKind expected) throws IOException {
