@@ -48,6 +48,8 @@ public final class Recipients {
 
   /**
    * Adds a new key, so that a writer can verify its file. Its identity exists only in the result.
+   *
+   * @hidden
    */
   public Verifiable withTemporaryKey() {
     if (isEmpty()) {
@@ -68,7 +70,11 @@ public final class Recipients {
     return keys.isEmpty();
   }
 
-  /** Returns content that encrypts what {@code content} writes, before it reaches the stream. */
+  /**
+   * Returns content that encrypts what {@code content} writes, before it reaches the stream.
+   *
+   * @hidden
+   */
   public <T> WholeFile.Content<T> encrypting(WholeFile.Content<T> content) {
     return isEmpty() ? content : out -> Age.encrypt(keys, out, content);
   }

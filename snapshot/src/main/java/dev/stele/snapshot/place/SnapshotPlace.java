@@ -36,15 +36,27 @@ public interface SnapshotPlace extends AutoCloseable {
   /** Sets the pointer to {@code snapshot}, which must exist. */
   void point(PublishedSnapshot snapshot) throws IOException;
 
-  /** Returns what {@link #own} recorded; empty if nothing, or if this place cannot record it. */
+  /**
+   * Returns what {@link #own} recorded; empty if nothing, or if this place cannot record it.
+   *
+   * @hidden
+   */
   default Optional<PlaceOwner> owner() throws IOException {
     return Optional.empty();
   }
 
-  /** Records the cluster of encrypted snapshots. A place that cannot do so keeps them all. */
+  /**
+   * Records the cluster of encrypted snapshots. A place that cannot do so keeps them all.
+   *
+   * @hidden
+   */
   default void own(PlaceOwner owner) throws IOException {}
 
-  /** Returns what {@link #recordKinds} recorded; empty if nothing. */
+  /**
+   * Returns what {@link #recordKinds} recorded; empty if nothing.
+   *
+   * @hidden
+   */
   default Optional<PlaceKinds> kinds() throws IOException {
     return Optional.empty();
   }
@@ -52,6 +64,8 @@ public interface SnapshotPlace extends AutoCloseable {
   /**
    * Records the kinds in encrypted snapshots. In a place that cannot do so, only a full snapshot
    * replaces them.
+   *
+   * @hidden
    */
   default void recordKinds(PlaceKinds kinds) throws IOException {}
 

@@ -156,16 +156,29 @@ public final class StoreServer implements AutoCloseable {
           Optional.of(policy), ticker, network, applied, logLines, openTelemetry, meters);
     }
 
-    /** Sets the node's only time source, which must be monotonic. */
+    /**
+     * Sets the node's only time source, which must be monotonic.
+     *
+     * @hidden
+     */
     public Options withTicker(Ticker source) {
       return new Options(faults, source, network, applied, logLines, openTelemetry, meters);
     }
 
+    /**
+     * Sets the network between the nodes, for fault tests.
+     *
+     * @hidden
+     */
     public Options withNetwork(Network between) {
       return new Options(faults, ticker, between, applied, logLines, openTelemetry, meters);
     }
 
-    /** Wraps the store that entries are applied to. Reads use the node's store as it is. */
+    /**
+     * Wraps the store that entries are applied to. Reads use the node's store as it is.
+     *
+     * @hidden
+     */
     public Options withApplied(UnaryOperator<StateStore> wrapping) {
       return new Options(faults, ticker, network, wrapping, logLines, openTelemetry, meters);
     }
@@ -323,7 +336,11 @@ public final class StoreServer implements AutoCloseable {
     return new Endpoint(config.http().listen().host(), node.last().http().port());
   }
 
-  /** This node's view of the leadership. */
+  /**
+   * This node's view of the leadership.
+   *
+   * @hidden
+   */
   public Leadership leadership() {
     return new Leadership() {
       @Override
@@ -338,7 +355,11 @@ public final class StoreServer implements AutoCloseable {
     };
   }
 
-  /** The cluster's membership, and operations that change it. */
+  /**
+   * The cluster's membership, and operations that change it.
+   *
+   * @hidden
+   */
   public Membership membership() {
     return node.last().consensus().membership();
   }
@@ -349,6 +370,7 @@ public final class StoreServer implements AutoCloseable {
    *
    * @param name the name of the {@code stele-auth} fact, such as {@code grant/admin}
    * @param body its lines, such as {@code name spiffe://prod/client/alice} and {@code role admin}
+   * @hidden
    */
   public CompletableFuture<Proposal> putPermission(String name, String body, Duration timeout) {
     Put put =
