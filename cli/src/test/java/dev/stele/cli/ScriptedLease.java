@@ -99,6 +99,11 @@ public final class ScriptedLease implements LeaseHandle {
   }
 
   @Override
+  public void stopRenewing() {
+    throw new UnsupportedOperationException();
+  }
+
+  @Override
   public CompletableFuture<LeaseChange> handOver(String to) {
     throw new UnsupportedOperationException();
   }

@@ -107,6 +107,9 @@ public final class ScriptedStore {
     }
 
     @Override
+    public void requestProgress() {}
+
+    @Override
     public WatchStatus status() {
       return status;
     }

@@ -122,7 +122,7 @@ final class KeyValueText {
     }
     // Release 0.5.0 recorded neither, so nothing in its recovered files is known to be committed.
     return value("producer").equals(Recovery.PRODUCER)
-        ? Optional.of(new Recovery(0, 0))
+        ? Optional.of(new Recovery(0, 0, ""))
         : Optional.empty();
   }
 

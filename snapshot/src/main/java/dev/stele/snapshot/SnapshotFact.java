@@ -35,18 +35,6 @@ public record SnapshotFact(
     Objects.requireNonNull(by, "by");
   }
 
-  /** A fact whose time is unknown. */
-  public SnapshotFact(
-      String key,
-      byte[] body,
-      long createRevision,
-      long modRevision,
-      long version,
-      Optional<SnapshotLease> lease,
-      String by) {
-    this(key, body, createRevision, modRevision, version, lease, by, 0);
-  }
-
   /** A fact whose author and time are unknown. */
   public SnapshotFact(
       String key,
@@ -55,7 +43,7 @@ public record SnapshotFact(
       long modRevision,
       long version,
       Optional<SnapshotLease> lease) {
-    this(key, body, createRevision, modRevision, version, lease, "");
+    this(key, body, createRevision, modRevision, version, lease, "", 0);
   }
 
   /** The kind: the part of the key before its first slash. */

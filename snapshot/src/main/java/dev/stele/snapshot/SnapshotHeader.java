@@ -54,11 +54,6 @@ public record SnapshotHeader(
 
     /** The alarm of a node whose state differed from the others', without a majority. */
     public static final String DISPUTED = "disputed";
-
-    /** The recovery of a node whose alarm is unknown. */
-    public Recovery(long term, long committedRevision) {
-      this(term, committedRevision, "");
-    }
   }
 
   public SnapshotHeader {
@@ -79,56 +74,6 @@ public record SnapshotHeader(
     kinds = kinds.stream().sorted().distinct().toList();
   }
 
-  /** The header of a file whose revisions are all committed. */
-  public SnapshotHeader(
-      String clusterId,
-      long epoch,
-      long revision,
-      long storeTimeMillis,
-      int featureLevel,
-      Instant takenAt,
-      List<String> kinds,
-      String producer,
-      int format,
-      boolean keepsLeases) {
-    this(
-        clusterId,
-        epoch,
-        revision,
-        storeTimeMillis,
-        featureLevel,
-        takenAt,
-        kinds,
-        producer,
-        format,
-        keepsLeases,
-        Optional.empty());
-  }
-
-  /** The header of a file whose leases a restore ends. */
-  public SnapshotHeader(
-      String clusterId,
-      long epoch,
-      long revision,
-      long storeTimeMillis,
-      int featureLevel,
-      Instant takenAt,
-      List<String> kinds,
-      String producer,
-      int format) {
-    this(
-        clusterId,
-        epoch,
-        revision,
-        storeTimeMillis,
-        featureLevel,
-        takenAt,
-        kinds,
-        producer,
-        format,
-        false);
-  }
-
   /** The header of a file of format 1. */
   public SnapshotHeader(
       String clusterId,
@@ -139,7 +84,18 @@ public record SnapshotHeader(
       Instant takenAt,
       List<String> kinds,
       String producer) {
-    this(clusterId, epoch, revision, storeTimeMillis, featureLevel, takenAt, kinds, producer, 1);
+    this(
+        clusterId,
+        epoch,
+        revision,
+        storeTimeMillis,
+        featureLevel,
+        takenAt,
+        kinds,
+        producer,
+        1,
+        false,
+        Optional.empty());
   }
 
   /** The last revision that is known to be committed. */

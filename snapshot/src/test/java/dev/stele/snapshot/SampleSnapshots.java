@@ -33,7 +33,9 @@ public final class SampleSnapshots {
         header.takenAt(),
         header.kinds(),
         header.producer(),
-        2);
+        2,
+        false,
+        Optional.empty());
   }
 
   /** Facts {@code config/k000000} and so on, each with {@code bytes} that hardly compress. */
@@ -51,7 +53,8 @@ public final class SampleSnapshots {
               i + 1,
               1,
               i % 7 == 0 ? Optional.of(new SnapshotLease("l" + i, i + 1)) : Optional.empty(),
-              i % 3 == 0 ? "" : "spiffe://prod/client/" + i % 5));
+              i % 3 == 0 ? "" : "spiffe://prod/client/" + i % 5,
+              0));
     }
     return facts;
   }

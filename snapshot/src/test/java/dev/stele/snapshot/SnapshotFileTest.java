@@ -57,13 +57,15 @@ final class SnapshotFileTest {
   @Test
   void onlyFormatThreeKeepsLeases() throws IOException {
     SnapshotHeader keeping =
-        new SnapshotHeader("c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "test", 3, true);
+        new SnapshotHeader(
+            "c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "test", 3, true, Optional.empty());
     byte[] bytes = SampleSnapshots.bytes(keeping, SampleSnapshots.facts(3, 10));
     assertThat(new String(bytes, StandardCharsets.ISO_8859_1)).contains("\nleases=keep\n");
     assertThat(SnapshotVerifier.verify(file(bytes), read -> {}).header()).contains(keeping);
     assertThat(SampleSnapshots.namedHeader(9).keepsLeases()).isFalse();
-    assertThatThrownBy(
-            () -> new SnapshotHeader("c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "test", 2, true))
+    assertThatThrownBy(() ->
+            new SnapshotHeader(
+                "c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "test", 2, true, Optional.empty()))
         .hasMessage("snapshot format 2 cannot keep leases");
   }
 
@@ -83,7 +85,7 @@ final class SnapshotFileTest {
   @Test
   void formatOneOmitsCallerNames() throws IOException {
     SnapshotFact named =
-        new SnapshotFact("config/a", new byte[9], 1, 1, 1, Optional.empty(), "alice");
+        new SnapshotFact("config/a", new byte[9], 1, 1, 1, Optional.empty(), "alice", 0);
     assertThat(SampleSnapshots.bytes(SampleSnapshots.header(1), List.of(named)))
         .isEqualTo(SampleSnapshots.bytes(SampleSnapshots.header(1), List.of(fact("config/a", 9))));
   }

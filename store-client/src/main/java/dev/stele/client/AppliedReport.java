@@ -70,18 +70,5 @@ public record AppliedReport(
       String refusal,
       boolean connected,
       long lastRefused,
-      String lastRefusal) {
-    /** A watcher with at most one refusal. */
-    public Watcher(
-        String name,
-        State state,
-        String node,
-        long incarnation,
-        long applied,
-        long refused,
-        String refusal,
-        boolean connected) {
-      this(name, state, node, incarnation, applied, refused, refusal, connected, refused, refusal);
-    }
-  }
+      String lastRefusal) {}
 }

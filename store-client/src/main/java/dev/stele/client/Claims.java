@@ -52,14 +52,10 @@ public interface Claims {
    *
    * @return the items that will run again, in key order
    */
-  default CompletableFuture<List<String>> retry(String pool) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("retry"));
-  }
+  CompletableFuture<List<String>> retry(String pool);
 
   /** Like {@link #retry(String)}, but only for these items. It skips those not given up. */
-  default CompletableFuture<List<String>> retry(String pool, Collection<String> items) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("retry"));
-  }
+  CompletableFuture<List<String>> retry(String pool, Collection<String> items);
 
   /**
    * Takes the first idle claim of a pool and watches it. Fails with

@@ -13,9 +13,7 @@ public interface Cluster {
   CompletableFuture<ClusterStatus> status();
 
   /** Like {@link #status}, but a relay answers too: with no nodes, and itself as the only relay. */
-  default CompletableFuture<ClusterStatus> localStatus() {
-    return status();
-  }
+  CompletableFuture<ClusterStatus> localStatus();
 
   /** Returns this client's identity: the name that roles are granted to. */
   CompletableFuture<CallerName> whoAmI();
@@ -25,17 +23,13 @@ public interface Cluster {
    * stele_backup_age_seconds}. {@code stele snapshot save} and {@code publish} do this themselves.
    * Needs the role {@code backup} or {@code admin}.
    */
-  default CompletableFuture<Void> reportBackup() {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("reportBackup"));
-  }
+  CompletableFuture<Void> reportBackup();
 
   /**
    * Lists the tenants in name order: all of them if this client may read the cluster, and otherwise
    * those that its rules name.
    */
-  default CompletableFuture<List<TenantInfo>> tenants() {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("tenants"));
-  }
+  CompletableFuture<List<TenantInfo>> tenants();
 
   /** Compares the states of all nodes at one index of the Raft log. They must be equal. */
   CompletableFuture<StateComparison> compareStates();

@@ -26,21 +26,6 @@ public record ClusterStatus(
     relays = List.copyOf(relays);
   }
 
-  /** The status of a cluster without relays. */
-  public ClusterStatus(
-      long floor,
-      int featureLevel,
-      List<NodeStatus> nodes,
-      boolean permissions,
-      ResponseInfo info) {
-    this(floor, featureLevel, nodes, permissions, info, List.of());
-  }
-
-  /** The status of a store without permissions. */
-  public ClusterStatus(long floor, int featureLevel, List<NodeStatus> nodes, ResponseInfo info) {
-    this(floor, featureLevel, nodes, false, info);
-  }
-
   /** Whether a relay gave this response to {@link Cluster#localStatus}. */
   public boolean isOfRelay() {
     return nodes.isEmpty() && !relays.isEmpty();

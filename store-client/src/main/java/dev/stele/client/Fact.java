@@ -31,18 +31,6 @@ public record Fact<T>(
     Optional<LeaseRef> lease,
     String by,
     long timeMillis) {
-  /** A fact whose time is unknown. */
-  public Fact(
-      FactKey<T> key,
-      T body,
-      long createRevision,
-      long modRevision,
-      long version,
-      Optional<LeaseRef> lease,
-      String by) {
-    this(key, body, createRevision, modRevision, version, lease, by, 0);
-  }
-
   /** A fact whose author and time are unknown. */
   public Fact(
       FactKey<T> key,
@@ -51,7 +39,7 @@ public record Fact<T>(
       long modRevision,
       long version,
       Optional<LeaseRef> lease) {
-    this(key, body, createRevision, modRevision, version, lease, "");
+    this(key, body, createRevision, modRevision, version, lease, "", 0);
   }
 
   /**

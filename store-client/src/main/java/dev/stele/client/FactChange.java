@@ -19,16 +19,6 @@ import java.util.Optional;
  */
 public record FactChange<T>(
     long revision, Optional<Fact<T>> fact, long previousRevision, String by, long timeMillis) {
-  /** A change whose time is that of {@code fact}. */
-  public FactChange(long revision, Optional<Fact<T>> fact, long previousRevision, String by) {
-    this(revision, fact, previousRevision, by, fact.map(Fact::timeMillis).orElse(0L));
-  }
-
-  /** A change whose author is that of {@code fact}. */
-  public FactChange(long revision, Optional<Fact<T>> fact, long previousRevision) {
-    this(revision, fact, previousRevision, fact.map(Fact::by).orElse(""));
-  }
-
   /** The time of the change; empty if it is unknown, as before feature level 6. */
   public Optional<Instant> time() {
     return RevisionTime.of(timeMillis);

@@ -50,8 +50,6 @@ import java.util.function.Function;
  * COMPARE_FAILED or FENCED, is final.
  */
 public interface Facts {
-  /** No longer used: {@link #update} retries until its timeout. */
-  int MAX_UPDATE_TRIES = 10;
 
   /** Writes a fact, whether it exists or not. */
   default <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body) {
@@ -103,14 +101,10 @@ public interface Facts {
    * with a {@link dev.stele.client.error.CompactedException} that names the oldest available time
    * if the retained history does not reach back that far. Needs feature level 6.
    */
-  default CompletableFuture<RevisionTime> revisionAt(Instant time) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("revisionAt"));
-  }
+  CompletableFuture<RevisionTime> revisionAt(Instant time);
 
   /** Finds the time of a revision that is not compacted. */
-  default CompletableFuture<RevisionTime> timeOf(long revision) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("timeOf"));
-  }
+  CompletableFuture<RevisionTime> timeOf(long revision);
 
   /**
    * Performs a read-modify-write: reads the fact, applies {@code change} to its body, and writes

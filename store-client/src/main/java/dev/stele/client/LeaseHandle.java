@@ -86,9 +86,7 @@ public interface LeaseHandle extends AutoCloseable {
    * Stops renewing the lease without releasing it. The handle is LOST immediately, and the store
    * ends the lease when its TTL expires. Use it when work under the lease may still be running.
    */
-  default void stopRenewing() {
-    throw new UnsupportedOperationException("this lease handle does not support stopRenewing");
-  }
+  void stopRenewing();
 
   /**
    * Hands the lease over to another holder, with a new fencing token. Bound facts stay bound. The

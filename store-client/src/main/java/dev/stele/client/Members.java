@@ -30,9 +30,7 @@ public interface Members {
    *
    * @throws IllegalArgumentException if the registration is invalid, or its incarnation is not 0
    */
-  default KeptMember keepRegistered(Registration registration) {
-    throw new UnsupportedOperationException("this implementation does not support keepRegistered");
-  }
+  KeptMember keepRegistered(Registration registration);
 
   /**
    * Registers a member once and renews its lease. If the lease is lost, the client logs a warning

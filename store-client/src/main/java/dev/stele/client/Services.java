@@ -43,15 +43,11 @@ public interface Services {
    * endpoint that belongs to no member counts as healthy. Reads all members, and needs the
    * permission to.
    */
-  default CompletableFuture<Map<String, Endpoint>> resolveHealthy(String service) {
-    throw new UnsupportedOperationException("this implementation does not support resolveHealthy");
-  }
+  CompletableFuture<Map<String, Endpoint>> resolveHealthy(String service);
 
   /**
    * Like {@link #watch}, for the {@linkplain #resolveHealthy healthy} endpoints. Endpoints and
    * members are watched separately, and the listener receives the later of the two revisions.
    */
-  default ServiceWatch watchHealthy(String service, ServiceListener listener) {
-    throw new UnsupportedOperationException("this implementation does not support watchHealthy");
-  }
+  ServiceWatch watchHealthy(String service, ServiceListener listener);
 }

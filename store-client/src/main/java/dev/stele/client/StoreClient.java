@@ -71,9 +71,7 @@ public interface StoreClient extends AutoCloseable {
    * Prepares an informer: an in-memory cache of facts that follows the store and reports changes.
    * Each informer has its own connection.
    */
-  default InformerBuilder informer() {
-    throw new UnsupportedOperationException("this client has no informers");
-  }
+  InformerBuilder informer();
 
   /**
    * Prepares a live configuration: a document that is parsed into this program's settings and kept
@@ -81,10 +79,8 @@ public interface StoreClient extends AutoCloseable {
    *
    * @param parser parses the document; an exception refuses that version
    */
-  default <T> LiveConfigBuilder<T> config(
-      FactKey<ConfigDocument> key, LiveConfigBuilder.Parser<? extends T> parser) {
-    throw new UnsupportedOperationException("this client has no live configuration");
-  }
+  <T> LiveConfigBuilder<T> config(
+      FactKey<ConfigDocument> key, LiveConfigBuilder.Parser<? extends T> parser);
 
   /**
    * Prepares a controller, which calls your reconciler for each key whose facts have changed, in
@@ -93,9 +89,7 @@ public interface StoreClient extends AutoCloseable {
    * @param name the controller's name; its processes elect a leader with the lease {@code
    *     controllers/NAME}
    */
-  default ControllerBuilder.Named controller(String name) {
-    throw new UnsupportedOperationException("this client has no controllers");
-  }
+  ControllerBuilder.Named controller(String name);
 
   /**
    * Prepares a leader election, which runs your code in one process at a time.
@@ -103,9 +97,7 @@ public interface StoreClient extends AutoCloseable {
    * @param lease the name of the election's lease, without the kind, such as {@code
    *     controllers/billing}
    */
-  default ElectorBuilder elector(String lease) {
-    throw new UnsupportedOperationException("this client has no electors");
-  }
+  ElectorBuilder elector(String lease);
 
   /**
    * Reads the leader of an election, without campaigning; empty if there is none. The read is
@@ -113,9 +105,7 @@ public interface StoreClient extends AutoCloseable {
    *
    * @param lease as for {@link #elector}
    */
-  default CompletableFuture<Optional<LeaderInfo>> leader(String lease) {
-    throw new UnsupportedOperationException("this client has no electors");
-  }
+  CompletableFuture<Optional<LeaderInfo>> leader(String lease);
 
   /**
    * Follows the leader of an election, without campaigning. The listener receives the current
@@ -124,9 +114,7 @@ public interface StoreClient extends AutoCloseable {
    *
    * @param lease as for {@link #elector}
    */
-  default LeaderWatch watchLeader(String lease, Consumer<? super Optional<LeaderInfo>> listener) {
-    throw new UnsupportedOperationException("this client has no electors");
-  }
+  LeaderWatch watchLeader(String lease, Consumer<? super Optional<LeaderInfo>> listener);
 
   /**
    * Returns the lock of this name, with a TTL of 10 s. This sends no request and keeps no state, so
@@ -145,9 +133,7 @@ public interface StoreClient extends AutoCloseable {
    * @param ttl how long the lock outlives a crashed holder: 500 ms to 24 h
    * @throws IllegalArgumentException if the name is empty or the TTL is out of range
    */
-  default FencedLock lock(String name, Duration ttl) {
-    throw new UnsupportedOperationException("this client has no locks");
-  }
+  FencedLock lock(String name, Duration ttl);
 
   /**
    * Returns the read-write lock of this name, with a TTL of 10 s. Like {@link #lock(String)}, this
@@ -166,9 +152,7 @@ public interface StoreClient extends AutoCloseable {
    * @param ttl how long a crashed holder or waiter keeps its place: 500 ms to 24 h
    * @throws IllegalArgumentException if the name is empty or the TTL is out of range
    */
-  default FencedReadWriteLock readWriteLock(String name, Duration ttl) {
-    throw new UnsupportedOperationException("this client has no read-write locks");
-  }
+  FencedReadWriteLock readWriteLock(String name, Duration ttl);
 
   /**
    * Returns the semaphore of this name, with a TTL of 10 s. Like {@link #lock(String)}, this sends
@@ -189,9 +173,7 @@ public interface StoreClient extends AutoCloseable {
    * @param ttl how long a crashed holder or waiter keeps its place: 500 ms to 24 h
    * @throws IllegalArgumentException if the name is empty, or the permits or TTL are out of range
    */
-  default FencedSemaphore semaphore(String name, int permits, Duration ttl) {
-    throw new UnsupportedOperationException("this client has no semaphores");
-  }
+  FencedSemaphore semaphore(String name, int permits, Duration ttl);
 
   /**
    * Prepares workers, which process the items of a pool together with any number of other
@@ -199,22 +181,16 @@ public interface StoreClient extends AutoCloseable {
    *
    * @param pool the pool's name, without the kind
    */
-  default WorkersBuilder workers(String pool) {
-    throw new UnsupportedOperationException("this client has no workers");
-  }
+  WorkersBuilder workers(String pool);
 
   /**
    * Creates an outbox, which queues writes while the store is unavailable. Each call creates a new
    * outbox, which is closed with this client.
    */
-  default Outbox outbox() {
-    throw new UnsupportedOperationException("this client has no outbox");
-  }
+  Outbox outbox();
 
   /** Staged rollouts of a new body to rings of watchers. */
-  default Rollouts rollouts() {
-    throw new UnsupportedOperationException("this client has no rollouts");
-  }
+  Rollouts rollouts();
 
   /**
    * Leases: named locks with a TTL and fencing tokens. Renewals have their own connection and
@@ -238,9 +214,7 @@ public interface StoreClient extends AutoCloseable {
    * Checks whether this client reaches a node that knows a leader, for example for a health check.
    * It needs no permission. The future never fails: the status names the problem.
    */
-  default CompletableFuture<ConnectionStatus> connectionStatus() {
-    throw new UnsupportedOperationException("this client has no connection status");
-  }
+  CompletableFuture<ConnectionStatus> connectionStatus();
 
   /** The highest revision seen in any response; 0 before the first response. It never decreases. */
   long lastRevision();

@@ -62,7 +62,7 @@ public interface Watch extends AutoCloseable {
    * revision, even if no selected fact has changed. A node can lag behind the leader, so request
    * again if the revision is lower than you need. Has no effect while the watch is disconnected.
    */
-  default void requestProgress() {}
+  void requestProgress();
 
   /**
    * Completes after the last call of the listener: normally after {@link #close}, otherwise with

@@ -29,37 +29,6 @@ public record WatchEvent(
     String by,
     String traceparent,
     long timeMillis) {
-  /** A change whose time is that of {@code fact}. */
-  public WatchEvent(
-      Type type,
-      FactKey<byte[]> key,
-      long revision,
-      Optional<Fact<byte[]>> fact,
-      Optional<Fact<byte[]>> previous,
-      String by,
-      String traceparent) {
-    this(
-        type,
-        key,
-        revision,
-        fact,
-        previous,
-        by,
-        traceparent,
-        fact.map(Fact::timeMillis).orElse(0L));
-  }
-
-  /** A change that was not traced. */
-  public WatchEvent(
-      Type type,
-      FactKey<byte[]> key,
-      long revision,
-      Optional<Fact<byte[]>> fact,
-      Optional<Fact<byte[]>> previous,
-      String by) {
-    this(type, key, revision, fact, previous, by, "");
-  }
-
   /** A change whose author is that of {@code fact}. */
   public WatchEvent(
       Type type,
@@ -67,7 +36,15 @@ public record WatchEvent(
       long revision,
       Optional<Fact<byte[]>> fact,
       Optional<Fact<byte[]>> previous) {
-    this(type, key, revision, fact, previous, fact.map(Fact::by).orElse(""));
+    this(
+        type,
+        key,
+        revision,
+        fact,
+        previous,
+        fact.map(Fact::by).orElse(""),
+        "",
+        fact.map(Fact::timeMillis).orElse(0L));
   }
 
   /** The type of a change. */

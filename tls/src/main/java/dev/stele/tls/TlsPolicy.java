@@ -16,7 +16,8 @@ import javax.net.ssl.SSLParameters;
  * @param caGraceUntil until then, the validity and name constraints of trusted CAs are not enforced
  */
 public record TlsPolicy(List<String> protocols, List<String> cipherSuites, Instant caGraceUntil) {
-  public static final TlsPolicy DEFAULT = new TlsPolicy(List.of("TLSv1.3", "TLSv1.2"), List.of());
+  public static final TlsPolicy DEFAULT =
+      new TlsPolicy(List.of("TLSv1.3", "TLSv1.2"), List.of(), Instant.MIN);
 
   /** Matches the suites of TLS 1.2 that have forward secrecy and authenticated encryption. */
   public static final String STRONG_SUITES =
@@ -27,11 +28,6 @@ public record TlsPolicy(List<String> protocols, List<String> cipherSuites, Insta
   public TlsPolicy {
     protocols = List.copyOf(protocols);
     cipherSuites = List.copyOf(cipherSuites);
-  }
-
-  /** Without a grace period for CAs. */
-  public TlsPolicy(List<String> protocols, List<String> cipherSuites) {
-    this(protocols, cipherSuites, Instant.MIN);
   }
 
   SSLParameters parameters(SSLEngine engine) {

@@ -96,7 +96,8 @@ final class LeaseRunTest {
             Cluster.class,
             (self, method, args) ->
                 CompletableFuture.completedFuture(
-                    new ClusterStatus(0, 1, List.of(leader(applied.addAndGet(2))), INFO)));
+                    new ClusterStatus(
+                        0, 1, List.of(leader(applied.addAndGet(2))), false, INFO, List.of())));
     return pretend(
         StoreClient.class,
         (self, method, args) -> method.getName().equals("leases") ? leases : cluster);
@@ -119,7 +120,10 @@ final class LeaseRunTest {
         0,
         1,
         "",
-        List.of());
+        List.of(),
+        0,
+        "",
+        "");
   }
 
   @Test

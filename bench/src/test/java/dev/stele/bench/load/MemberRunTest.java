@@ -60,7 +60,8 @@ final class MemberRunTest {
             Cluster.class,
             (self, method, args) ->
                 CompletableFuture.completedFuture(
-                    new ClusterStatus(0, 1, List.of(leader(applied.addAndGet(growth))), INFO)));
+                    new ClusterStatus(
+                        0, 1, List.of(leader(applied.addAndGet(growth))), false, INFO, List.of())));
     Members members =
         pretend(
             Members.class,
@@ -90,7 +91,10 @@ final class MemberRunTest {
         0,
         1,
         "",
-        List.of());
+        List.of(),
+        0,
+        "",
+        "");
   }
 
   private MemberHandle register(Registration registration) {

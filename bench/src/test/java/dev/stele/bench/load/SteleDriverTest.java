@@ -80,6 +80,8 @@ final class SteleDriverTest {
     return new FactChange<>(
         revision,
         Optional.of(new Fact<>(Keys.raw(KEY), body, 4, revision, version, Optional.empty())),
-        previous);
+        previous,
+        "",
+        0);
   }
 }

@@ -60,7 +60,8 @@ final class ImportFacts {
             List.of(),
             SnapshotRestore.ETCD_PRODUCER + (origin.isPresent() ? " " + cluster : ""),
             FORMAT,
-            true);
+            true,
+            Optional.empty());
   }
 
   SnapshotHeader header() {

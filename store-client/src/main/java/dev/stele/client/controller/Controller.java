@@ -138,51 +138,6 @@ public interface Controller extends AutoCloseable {
       stuck = List.copyOf(stuck);
       problems = List.copyOf(problems);
     }
-
-    /** The status of a controller without shards. */
-    public ControllerStatus(
-        ElectorStatus election,
-        Optional<Duration> cacheAge,
-        int changes,
-        int bulk,
-        int running,
-        List<Trouble> failing,
-        List<Trouble> stuck,
-        boolean ready,
-        List<Problem> problems) {
-      this(
-          election,
-          cacheAge,
-          changes,
-          bulk,
-          running,
-          failing,
-          stuck,
-          ready,
-          problems,
-          Optional.empty());
-    }
-
-    /** A status without problems, which is ready if there is a cache. */
-    public ControllerStatus(
-        ElectorStatus election,
-        Optional<Duration> cacheAge,
-        int changes,
-        int bulk,
-        int running,
-        List<Trouble> failing,
-        List<Trouble> stuck) {
-      this(
-          election,
-          cacheAge,
-          changes,
-          bulk,
-          running,
-          failing,
-          stuck,
-          cacheAge.isPresent(),
-          List.of());
-    }
   }
 
   /**

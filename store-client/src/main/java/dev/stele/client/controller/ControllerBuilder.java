@@ -55,9 +55,7 @@ public interface ControllerBuilder<T> {
    *
    * @param kind neither the controller's own kind nor one that it {@link #owns}
    */
-  default ControllerBuilder<T> children(FactKind<?> kind) {
-    throw new UnsupportedOperationException("this builder does not support children");
-  }
+  ControllerBuilder<T> children(FactKind<?> kind);
 
   /**
    * Ignores the updates of a selected kind for which {@code relevant} returns false, such as those
@@ -67,15 +65,11 @@ public interface ControllerBuilder<T> {
    *     counts as relevant, and the status lists a problem
    * @throws IllegalStateException if the kind already has a filter
    */
-  default <S> ControllerBuilder<T> filter(
-      FactKind<S> kind, BiPredicate<? super Fact<S>, ? super Fact<S>> relevant) {
-    throw new UnsupportedOperationException("this builder does not support filters");
-  }
+  <S> ControllerBuilder<T> filter(
+      FactKind<S> kind, BiPredicate<? super Fact<S>, ? super Fact<S>> relevant);
 
   /** Adds an index of a selected kind, for {@code pass.view().by(index, value)}. */
-  default ControllerBuilder<T> index(Index<?> index) {
-    throw new UnsupportedOperationException("this builder does not support indexes");
-  }
+  ControllerBuilder<T> index(Index<?> index);
 
   /**
    * Selects facts that this controller reads but does not write. A change queues the keys that
@@ -164,9 +158,7 @@ public interface ControllerBuilder<T> {
    *     evenly
    * @throws IllegalArgumentException if it is out of range
    */
-  default ControllerBuilder<T> shards(int count) {
-    throw new UnsupportedOperationException("this builder does not support shards");
-  }
+  ControllerBuilder<T> shards(int count);
 
   /** Sets the minimum time between two reconciliations of one key; none by default. */
   ControllerBuilder<T> pause(Duration least);

@@ -26,9 +26,7 @@ public interface ElectorBuilder {
    * @param address any text of 1 to 1,024 bytes, such as {@code host:port} or a URL
    * @throws IllegalArgumentException if it is empty, too long or not well-formed Unicode
    */
-  default ElectorBuilder address(String address) {
-    throw new UnsupportedOperationException("this elector cannot publish an address");
-  }
+  ElectorBuilder address(String address);
 
   /** Starts campaigning and returns immediately. */
   Elector start(Leader leader);

@@ -47,9 +47,7 @@ public interface Outbox extends AutoCloseable {
   <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body, Expect expect);
 
   /** Why the queued writes are not being sent; empty while the store accepts them. */
-  default List<Problem> problems() {
-    return List.of();
-  }
+  List<Problem> problems();
 
   /** Stops sending. Queued writes fail as unavailable. */
   @Override

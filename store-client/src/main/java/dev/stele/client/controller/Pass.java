@@ -69,9 +69,7 @@ public interface Pass<T> {
    * @throws IllegalArgumentException if the kind was not passed to {@link
    *     ControllerBuilder#children}, or a child cannot be decoded
    */
-  default <C> Map<String, C> children(FactKind<C> kind) {
-    throw new UnsupportedOperationException("this pass does not support children");
-  }
+  <C> Map<String, C> children(FactKind<C> kind);
 
   /**
    * States all children of a kind that this key should have: the facts {@code KIND/NAME/ID}, where
@@ -83,10 +81,8 @@ public interface Pass<T> {
    * @throws IllegalArgumentException if an id is invalid, or the kind was not passed to {@link
    *     ControllerBuilder#children}
    */
-  default <C> void setChildren(FactKind<C> kind, Map<String, ? extends C> bodies)
-      throws InterruptedException {
-    throw new UnsupportedOperationException("this pass does not support children");
-  }
+  <C> void setChildren(FactKind<C> kind, Map<String, ? extends C> bodies)
+      throws InterruptedException;
 
   /**
    * Runs an external effect once in the life of {@link #fact}, which must exist. Only deleting the
@@ -103,9 +99,7 @@ public interface Pass<T> {
    * @throws IllegalStateException if the fact does not exist, or {@link ControllerBuilder#effects}
    *     is not enabled
    */
-  default String oncePerFact(String action, Effect effect) throws Exception {
-    throw new UnsupportedOperationException("this pass does not support oncePerFact");
-  }
+  String oncePerFact(String action, Effect effect) throws Exception;
 
   /**
    * Like {@link #oncePerFact}, but runs the effect again, with a new id, whenever {@code value}
@@ -114,9 +108,7 @@ public interface Pass<T> {
    * @param value the same in every process, such as an image name or a digest of a spec
    * @throws IllegalStateException if this reconciliation has passed another value for the action
    */
-  default String oncePerValue(String action, String value, Effect effect) throws Exception {
-    throw new UnsupportedOperationException("this pass does not support oncePerValue");
-  }
+  String oncePerValue(String action, String value, Effect effect) throws Exception;
 
   /**
    * Like {@link #oncePerFact}, but runs the effect again after every put of the fact, even one of

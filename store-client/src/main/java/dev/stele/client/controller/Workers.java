@@ -32,18 +32,14 @@ public interface Workers extends AutoCloseable {
   int running();
 
   /** Whether the workers can take items, and what is failing. */
-  default WorkersStatus status() {
-    throw new UnsupportedOperationException("these workers have no status");
-  }
+  WorkersStatus status();
 
   /**
    * What the workers wait for now, human-readable: their lease, an idle item, the pool's limits,
    * and for up to {@link Problem#MAX_LISTED} items the job, its backoff, a thread or the store. A
    * wait is not a failure; {@link #status} lists those.
    */
-  default List<String> waitingFor() {
-    throw new UnsupportedOperationException("waitingFor");
-  }
+  List<String> waitingFor();
 
   /**
    * Stops taking items, waits up to 30 s for the running jobs, then interrupts them and releases

@@ -38,9 +38,7 @@ public interface WorkersBuilder {
    *
    * @throws IllegalArgumentException if it is negative
    */
-  default WorkersBuilder retryFor(Duration period) {
-    throw new UnsupportedOperationException("retryFor");
-  }
+  WorkersBuilder retryFor(Duration period);
 
   /**
    * Gives an item up after this many attempts in one process, however little time they took: with
@@ -60,9 +58,7 @@ public interface WorkersBuilder {
    *
    * @throws IllegalArgumentException if {@code first} is less than 1 ms or more than {@code max}
    */
-  default WorkersBuilder backoff(Duration first, Duration max) {
-    throw new UnsupportedOperationException("backoff");
-  }
+  WorkersBuilder backoff(Duration first, Duration max);
 
   /**
    * Removes finished items after this time, in a pool of listed items. Until then, adding an item
@@ -74,9 +70,7 @@ public interface WorkersBuilder {
    *
    * @throws IllegalArgumentException if it is negative
    */
-  default WorkersBuilder keepFinished(Duration time) {
-    throw new UnsupportedOperationException("keepFinished");
-  }
+  WorkersBuilder keepFinished(Duration time);
 
   /**
    * Sets how long a killed process keeps its items: see {@link ElectorBuilder#ttl}.

@@ -53,7 +53,5 @@ public interface InformerView extends ReplicaView {
    * The same view, except that {@link #list} and {@link #by} omit unreadable facts instead of
    * failing. Never use it to decide what to delete.
    */
-  default InformerView skippingUnreadable() {
-    return this;
-  }
+  InformerView skippingUnreadable();
 }

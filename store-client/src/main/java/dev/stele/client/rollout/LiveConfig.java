@@ -53,9 +53,7 @@ public interface LiveConfig<T> extends AutoCloseable {
   Optional<String> refusal();
 
   /** The age, any refusal, and the cause if the settings are not updating. */
-  default ReplicaStatus status() {
-    throw new UnsupportedOperationException("this configuration has no status");
-  }
+  ReplicaStatus status();
 
   /** Stops updating. The last settings stay readable. */
   @Override

@@ -14,9 +14,4 @@ import java.util.Optional;
  * @param age empty if a quorum confirmed the state. Otherwise an upper bound on its age, as in
  *     {@link dev.stele.client.ResponseInfo#leaderContactAge}
  */
-public record Saved(SnapshotHeader header, SnapshotSummary summary, Optional<Duration> age) {
-  /** A snapshot that a quorum confirmed. */
-  public Saved(SnapshotHeader header, SnapshotSummary summary) {
-    this(header, summary, Optional.empty());
-  }
-}
+public record Saved(SnapshotHeader header, SnapshotSummary summary, Optional<Duration> age) {}

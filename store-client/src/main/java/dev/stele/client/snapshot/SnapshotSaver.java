@@ -260,7 +260,9 @@ public final class SnapshotSaver {
         start.takenAt(),
         kinds,
         PRODUCER,
-        withPermissions ? FORMAT_WITH_PERMISSIONS : 1);
+        withPermissions ? FORMAT_WITH_PERMISSIONS : 1,
+        false,
+        Optional.empty());
   }
 
   /** Writes the facts of one revision in the order of their keys. */

@@ -100,7 +100,16 @@ final class AwaitAppliedTest {
     assertThat(report.watchers())
         .containsExactly(
             new AppliedReport.Watcher(
-                "edge-7", AppliedReport.State.REFUSED, "n1", 3, 5, 6, "no such image", true));
+                "edge-7",
+                AppliedReport.State.REFUSED,
+                "n1",
+                3,
+                5,
+                6,
+                "no such image",
+                true,
+                6,
+                "no such image"));
   }
 
   @Test

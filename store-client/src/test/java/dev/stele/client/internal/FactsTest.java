@@ -104,7 +104,7 @@ final class FactsTest {
             .build());
     Fact<DesiredState> fact =
         client.facts().put(WEB, THREE, PutOptions.none().boundTo(LEASE)).join();
-    assertThat(fact).isEqualTo(new Fact<>(WEB, THREE, 4, 10, 3, Optional.of(LEASE), "alice"));
+    assertThat(fact).isEqualTo(new Fact<>(WEB, THREE, 4, 10, 3, Optional.of(LEASE), "alice", 0));
   }
 
   @Test

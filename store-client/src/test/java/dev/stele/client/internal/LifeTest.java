@@ -208,7 +208,10 @@ final class LifeTest {
                 -2,
                 1,
                 "",
-                List.of(new dev.stele.client.NodeStatus.Alarm("DISK_LOW", "why"))),
+                List.of(new dev.stele.client.NodeStatus.Alarm("DISK_LOW", "why")),
+                0,
+                "",
+                ""),
             new dev.stele.client.NodeStatus(
                 "n1",
                 "",
@@ -225,7 +228,10 @@ final class LifeTest {
                 0,
                 0,
                 "silent",
-                List.of()));
+                List.of(),
+                0,
+                "",
+                ""));
     assertThat(status.info().leader()).isEqualTo("a:1");
   }
 }

@@ -234,9 +234,12 @@ final class RoutedCluster implements AutoCloseable {
                     old.etcd().maxRequestBytes(),
                     old.etcd().alsoListen(),
                     old.etcd().name(),
-                    clientCertAuth),
+                    clientCertAuth,
+                    List.of(),
+                    old.etcd().quotaBytes()),
                 old.web(),
-                old.trace()));
+                old.trace(),
+                StoreConfig.Relay.OFF));
   }
 
   /** Replaces the relay with one that has no data, and follows {@code node}. */

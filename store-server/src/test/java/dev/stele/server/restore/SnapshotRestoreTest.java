@@ -147,7 +147,17 @@ final class SnapshotRestoreTest {
   void aHeaderThatKeepsLeasesKeepsThemAndTheirFacts() throws IOException {
     SnapshotHeader keeping =
         new SnapshotHeader(
-            "c-1", 0, 9, 0, FeatureLevels.ETCD, Instant.EPOCH, List.of(), "", 3, true);
+            "c-1",
+            0,
+            9,
+            0,
+            FeatureLevels.ETCD,
+            Instant.EPOCH,
+            List.of(),
+            "",
+            3,
+            true,
+            Optional.empty());
     String name = EtcdKeys.leaseName(7);
     Path snapshot = snapshot(keeping, lease(name, 9), bound("stele-etcd/=a", name, 9));
     Restored restored =
@@ -299,7 +309,8 @@ final class SnapshotRestoreTest {
                       fact.modRevision(),
                       fact.version(),
                       Optional.empty(),
-                      fact.by()));
+                      fact.by(),
+                      0));
             });
     return facts.toArray(SnapshotFact[]::new);
   }
@@ -313,7 +324,7 @@ final class SnapshotRestoreTest {
             fact("stele-auth/role/admin", "read /"),
             fact("stele-auth/nothing", "read /"),
             new SnapshotFact(
-                "desired/a", new byte[0], 1, 1, 1, Optional.empty(), "x".repeat(513)))) {
+                "desired/a", new byte[0], 1, 1, 1, Optional.empty(), "x".repeat(513), 0))) {
       assertThatThrownBy(() -> restore(snapshot(header, wrong), store -> {}))
           .isInstanceOf(RestoreException.class)
           .hasMessageContaining(wrong.key());

@@ -39,7 +39,17 @@ public final class Snapshots {
   /** Of a store with permissions. */
   static SnapshotHeader headerWithPermissions() {
     return new SnapshotHeader(
-        "c-1", 0, REVISION, 5_000, FeatureLevels.PERMISSIONS, Instant.EPOCH, List.of(), "test", 2);
+        "c-1",
+        0,
+        REVISION,
+        5_000,
+        FeatureLevels.PERMISSIONS,
+        Instant.EPOCH,
+        List.of(),
+        "test",
+        2,
+        false,
+        Optional.empty());
   }
 
   /** A fact that is bound to nothing. */

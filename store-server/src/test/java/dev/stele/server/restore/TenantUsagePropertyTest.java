@@ -229,7 +229,8 @@ final class TenantUsagePropertyTest {
             List.of(),
             "test",
             3,
-            keepsLeases);
+            keepsLeases,
+            Optional.empty());
     return Snapshots.write(
         folder.resolve("backup"),
         header,
@@ -246,6 +247,7 @@ final class TenantUsagePropertyTest {
         fact.modRevision(),
         fact.version(),
         fact.lease().map(lease -> new SnapshotLease(lease.name(), lease.token())),
-        fact.by());
+        fact.by(),
+        0);
   }
 }

@@ -20,14 +20,20 @@ final class LeaderPriorityTest {
     StoreConfig.Node node = config.node();
     return new StoreConfig(
         config.cluster(),
-        new StoreConfig.Node(node.id(), node.dataDir(), node.stopTimeout(), 0, 1),
+        new StoreConfig.Node(node.id(), node.dataDir(), node.stopTimeout(), 0, 1, 0),
         config.api(),
         config.raft(),
         config.http(),
+        StoreConfig.Tls.OFF,
         config.storage(),
         config.compaction(),
         config.members(),
-        config.log());
+        config.auth(),
+        config.log(),
+        StoreConfig.Etcd.OFF,
+        StoreConfig.Web.OFF,
+        StoreConfig.Trace.OFF,
+        StoreConfig.Relay.OFF);
   }
 
   @Test

@@ -28,10 +28,16 @@ final class LowLeaderTest {
         config.api(),
         config.raft(),
         config.http(),
+        StoreConfig.Tls.OFF,
         LOW,
         config.compaction(),
         config.members(),
-        config.log());
+        config.auth(),
+        config.log(),
+        StoreConfig.Etcd.OFF,
+        StoreConfig.Web.OFF,
+        StoreConfig.Trace.OFF,
+        StoreConfig.Relay.OFF);
   }
 
   @Test

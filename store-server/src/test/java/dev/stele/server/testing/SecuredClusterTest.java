@@ -36,6 +36,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -361,11 +362,19 @@ final class SecuredClusterTest {
             files.certificate().orElseThrow().toString(),
             files.key().orElseThrow().toString(),
             files.authorities().toString(),
-            ""),
+            "",
+            StoreConfig.Tls.OFF.minVersion(),
+            StoreConfig.Tls.OFF.maxVersion(),
+            List.of(),
+            Optional.empty()),
         plain.storage(),
         plain.compaction(),
         plain.members(),
         plain.auth(),
-        plain.log());
+        plain.log(),
+        StoreConfig.Etcd.OFF,
+        StoreConfig.Web.OFF,
+        StoreConfig.Trace.OFF,
+        StoreConfig.Relay.OFF);
   }
 }

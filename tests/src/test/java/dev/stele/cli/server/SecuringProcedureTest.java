@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
@@ -240,7 +241,16 @@ final class SecuringProcedureTest {
     for (int node = 0; node < cluster.size(); node++) {
       String own = file("n" + node).toString();
       StoreConfig.Tls tls =
-          new StoreConfig.Tls(mode, own + ".crt", own + ".key", file("ca.crt").toString(), "");
+          new StoreConfig.Tls(
+              mode,
+              own + ".crt",
+              own + ".key",
+              file("ca.crt").toString(),
+              "",
+              StoreConfig.Tls.OFF.minVersion(),
+              StoreConfig.Tls.OFF.maxVersion(),
+              List.of(),
+              Optional.empty());
       cluster.stop(node);
       cluster.restart(node, config -> with(config, tls));
       assertThat(cluster.awaitReady(TIMEOUT)).isTrue();

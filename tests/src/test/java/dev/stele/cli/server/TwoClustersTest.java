@@ -235,10 +235,16 @@ final class TwoClustersTest {
         config.api(),
         config.raft(),
         config.http(),
+        StoreConfig.Tls.OFF,
         config.storage(),
         config.compaction(),
         config.members(),
-        config.log());
+        config.auth(),
+        config.log(),
+        StoreConfig.Etcd.OFF,
+        StoreConfig.Web.OFF,
+        StoreConfig.Trace.OFF,
+        StoreConfig.Relay.OFF);
   }
 
   private Path save() {

@@ -60,7 +60,7 @@ final class ChangeNodesTest {
 
   @Test
   void replaceRejectsUnknownOldNode() {
-    cli.store.answer(new ClusterStatus(1, 1, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 1, List.of(), false, ScriptedStore.info(), List.of()));
     CliRun.Result result =
         cli.run("cluster", "replace", "n9", "--with", "n3", "--api", "h:3", "--raft", "h:4");
     assertThat(result.code()).isEqualTo(1);
@@ -91,7 +91,8 @@ final class ChangeNodesTest {
             0,
             "",
             "");
-    cli.store.answer(new ClusterStatus(1, 1, List.of(self), ScriptedStore.info()));
+    cli.store.answer(
+        new ClusterStatus(1, 1, List.of(self), false, ScriptedStore.info(), List.of()));
     cli.store.answer(change(true, "", 0));
     cli.store.answer(new NodeChange(true, "", 0, List.of(N3), ScriptedStore.info()));
 

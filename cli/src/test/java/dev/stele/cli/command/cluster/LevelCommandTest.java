@@ -20,7 +20,7 @@ final class LevelCommandTest {
   private void knowing(Integer... levels) {
     List<NodeStatus> nodes =
         Arrays.stream(levels).map(level -> node("n" + (level == 0 ? "x" : level), level)).toList();
-    cli.store.answer(new ClusterStatus(1, 1, nodes, ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 1, nodes, false, ScriptedStore.info(), List.of()));
   }
 
   private static NodeStatus node(String id, int level) {
@@ -42,7 +42,10 @@ final class LevelCommandTest {
         1,
         level,
         well ? "" : "did not answer",
-        List.of());
+        List.of(),
+        0,
+        "",
+        "");
   }
 
   @Test
@@ -61,7 +64,8 @@ final class LevelCommandTest {
   void raiseWaitsForTheLeaderAndSucceedsAtTheHighestLevel() {
     knowing(2, 2);
     knowing(2, 2);
-    cli.store.answer(new ClusterStatus(1, 2, List.of(node("n2", 2)), ScriptedStore.info()));
+    cli.store.answer(
+        new ClusterStatus(1, 2, List.of(node("n2", 2)), false, ScriptedStore.info(), List.of()));
     Result raised = cli.run("cluster", "level", "--raise");
     assertThat(raised.code()).isZero();
     assertThat(raised.out()).startsWith("feature level 2: no node supports a higher one\n");

@@ -31,7 +31,10 @@ final class StatusCommandTest {
           255,
           1,
           "",
-          List.of(new NodeStatus.Alarm("DISK_LOW", "1 GiB left")));
+          List.of(new NodeStatus.Alarm("DISK_LOW", "1 GiB left")),
+          0,
+          "",
+          "");
   private static final NodeStatus AWAY =
       new NodeStatus(
           "n1",
@@ -49,13 +52,17 @@ final class StatusCommandTest {
           0,
           0,
           "no answer",
-          List.of());
+          List.of(),
+          0,
+          "",
+          "");
 
   private final CliRun cli = new CliRun();
 
   @Test
   void theJsonHasStableFields() {
-    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL, AWAY), ScriptedStore.info()));
+    cli.store.answer(
+        new ClusterStatus(1, 1, List.of(WELL, AWAY), false, ScriptedStore.info(), List.of()));
     assertThat(cli.run("cluster", "status", "-o", "json").out())
         .isEqualTo(
             "{\"clusterId\":\"c-1\",\"epoch\":1,\"leader\":\"n1\",\"term\":3,\"revision\":7,"
@@ -71,7 +78,8 @@ final class StatusCommandTest {
 
   @Test
   void aNodeThatDoesNotAnswerIsShownWithTheReason() {
-    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL, AWAY), ScriptedStore.info()));
+    cli.store.answer(
+        new ClusterStatus(1, 1, List.of(WELL, AWAY), false, ScriptedStore.info(), List.of()));
     assertThat(cli.run("cluster", "status").out())
         .contains("cluster c-1, epoch 1\nleader n1 at 127.0.0.1:7410, term 3\n")
         .contains(
@@ -83,10 +91,10 @@ final class StatusCommandTest {
   @Test
   void withoutALeaderItSaysSinceWhen() {
     ResponseInfo lost = new ResponseInfo("c-1", 1, "n0", "", "", 3, 7, 0, Duration.ofSeconds(9));
-    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), lost));
+    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), false, lost, List.of()));
     assertThat(cli.run("cluster", "status").out())
         .contains("no leader known; node n0 was up to date 9 s ago, term 3");
-    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), lost));
+    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), false, lost, List.of()));
     assertThat(cli.run("cluster", "status", "-o", "json").out()).contains("\"leader\":null");
   }
 
@@ -94,11 +102,17 @@ final class StatusCommandTest {
   void aNodeWithoutDataDoesNotHideASurvivor() {
     ClusterStatus empty =
         new ClusterStatus(
-            0, 0, List.of(), new ResponseInfo("", 0, "n2", "", "", 0, 0, 0, Duration.ZERO));
+            0,
+            0,
+            List.of(),
+            false,
+            new ResponseInfo("", 0, "n2", "", "", 0, 0, 0, Duration.ZERO),
+            List.of());
     cli.store.answer(empty);
     cli.store.answer(empty);
     cli.store.fail(new IllegalStateException("down"));
-    cli.store.answer(new ClusterStatus(1, 1, List.of(WELL), ScriptedStore.info()));
+    cli.store.answer(
+        new ClusterStatus(1, 1, List.of(WELL), false, ScriptedStore.info(), List.of()));
     assertThat(cli.run("cluster", "status", "--endpoints=a:1,b:1,c:1").out())
         .startsWith("cluster c-1");
 

@@ -83,9 +83,9 @@ final class ContextCommandTest {
                 + "\"endpoints\":\"a:1,b:2\",\"origin\":\"'stele context use'\"}}\n");
     assertThat(ok("context", "show")).startsWith("commands connect to a:1,b:2 (context prod");
     assertThat(ok("context", "show", "test")).isEqualTo("context test: b:1\n");
-    cli.store.answer(new ClusterStatus(1, 1, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 1, List.of(), false, ScriptedStore.info(), List.of()));
     assertThat(ok("cluster", "status")).startsWith("context prod\ncluster c-1");
-    cli.store.answer(new ClusterStatus(1, 1, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 1, List.of(), false, ScriptedStore.info(), List.of()));
     assertThat(ok("cluster", "status", "-o", "json")).endsWith(",\"context\":\"prod\"}\n");
   }
 

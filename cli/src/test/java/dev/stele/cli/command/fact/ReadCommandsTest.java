@@ -176,8 +176,8 @@ final class ReadCommandsTest {
     HistoryPage<byte[]> page =
         new HistoryPage<>(
             List.of(
-                new FactChange<>(9, Optional.empty(), 7),
-                new FactChange<>(7, Optional.of(fact("desired/a")), 2)),
+                new FactChange<>(9, Optional.empty(), 7, "", 0),
+                new FactChange<>(7, Optional.of(fact("desired/a")), 2, "", 0)),
             Optional.empty(),
             ScriptedStore.info());
     cli.store.answer(page);
@@ -199,7 +199,8 @@ final class ReadCommandsTest {
   @Test
   void showsTheAuthorOfAChangeIfKnown() {
     String alice = "spiffe://prod/client/alice";
-    Fact<byte[]> fact = new Fact<>(Keys.raw("desired/a"), THREE, 2, 7, 4, Optional.empty(), alice);
+    Fact<byte[]> fact =
+        new Fact<>(Keys.raw("desired/a"), THREE, 2, 7, 4, Optional.empty(), alice, 0);
     cli.store.answer(new Got<>(Optional.of(fact), ScriptedStore.info()));
     assertThat(cli.run("get", "desired/a").out())
         .endsWith(
@@ -211,9 +212,9 @@ final class ReadCommandsTest {
     HistoryPage<byte[]> history =
         new HistoryPage<>(
             List.of(
-                new FactChange<>(9, Optional.empty(), 7, "store"),
-                new FactChange<>(7, Optional.of(fact), 2),
-                new FactChange<>(2, Optional.of(fact("desired/a")), 0)),
+                new FactChange<>(9, Optional.empty(), 7, "store", 0),
+                new FactChange<>(7, Optional.of(fact), 2, alice, 0),
+                new FactChange<>(2, Optional.of(fact("desired/a")), 0, "", 0)),
             Optional.empty(),
             ScriptedStore.info());
     cli.store.answer(history);

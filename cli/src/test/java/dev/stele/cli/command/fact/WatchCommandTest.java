@@ -111,7 +111,7 @@ final class WatchCommandTest {
   void showsTheAuthorOfAChangeIfKnown() {
     String alice = "spiffe://prod/client/alice";
     Fact<byte[]> first =
-        new Fact<>(Keys.raw("desired/a"), FIVE, 2, 9, 4, Optional.empty(), "token:ci");
+        new Fact<>(Keys.raw("desired/a"), FIVE, 2, 9, 4, Optional.empty(), "token:ci", 0);
     WatchEvent gone =
         new WatchEvent(
             WatchEvent.Type.DELETE,
@@ -119,7 +119,9 @@ final class WatchCommandTest {
             12,
             Optional.empty(),
             Optional.of(first),
-            alice);
+            alice,
+            "",
+            0);
     for (int i = 0; i < 2; i++) {
       cli.store.watch(listener -> {
         live(listener);

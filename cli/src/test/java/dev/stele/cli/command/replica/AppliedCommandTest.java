@@ -18,13 +18,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 final class AppliedCommandTest {
-  private static final Watcher READY = new Watcher("a", State.APPLIED, "n0", 3, 13, 0, "", true);
-  private static final Watcher LATE = new Watcher("b", State.LAGGING, "n1", 1, 9, 0, "", true);
-  private static final Watcher MUTE = new Watcher("c", State.LAGGING, "n1", 1, 0, 0, "", true);
+  private static final Watcher READY =
+      new Watcher("a", State.APPLIED, "n0", 3, 13, 0, "", true, 0, "");
+  private static final Watcher LATE =
+      new Watcher("b", State.LAGGING, "n1", 1, 9, 0, "", true, 0, "");
+  private static final Watcher MUTE =
+      new Watcher("c", State.LAGGING, "n1", 1, 0, 0, "", true, 0, "");
   private static final Watcher NO =
-      new Watcher("d", State.REFUSED, "n2", 1, 11, 12, "no such image", true);
-  private static final Watcher GONE = new Watcher("e", State.AWAY, "n2", 2, 12, 0, "", false);
-  private static final Watcher NOBODY = new Watcher("f", State.AWAY, "", 0, 0, 0, "", false);
+      new Watcher("d", State.REFUSED, "n2", 1, 11, 12, "no such image", true, 12, "no such image");
+  private static final Watcher GONE =
+      new Watcher("e", State.AWAY, "n2", 2, 12, 0, "", false, 0, "");
+  private static final Watcher NOBODY = new Watcher("f", State.AWAY, "", 0, 0, 0, "", false, 0, "");
 
   private final CliRun cli = new CliRun();
 

@@ -50,7 +50,7 @@ final class PublishCommandsTest {
             List.of(ScriptedStore.fact("config/a", BODY)),
             Optional.empty(),
             ScriptedStore.info()));
-    cli.store.answer(new ClusterStatus(1, 2, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 2, List.of(), false, ScriptedStore.info(), List.of()));
     String[] line = new String[4 + options.length];
     System.arraycopy(new String[] {"snapshot", "publish", "backups", "--once"}, 0, line, 0, 4);
     System.arraycopy(options, 0, line, 4, options.length);
@@ -124,7 +124,7 @@ final class PublishCommandsTest {
   void unavailableStoreIsReportedAndNothingIsPublished() {
     cli.store.answer(lease);
     cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "no node", null, null));
-    cli.store.answer(new ClusterStatus(1, 3, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), false, ScriptedStore.info(), List.of()));
     Result result = cli.run("snapshot", "publish", "backups", "--once");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err()).contains("no node");
@@ -135,7 +135,7 @@ final class PublishCommandsTest {
   void directoryWithMissingParentIsNotCreated() {
     cli.store.answer(lease);
     cli.store.answer(new Page<>(7, List.of(), Optional.empty(), ScriptedStore.info()));
-    cli.store.answer(new ClusterStatus(1, 2, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 2, List.of(), false, ScriptedStore.info(), List.of()));
     Result result = cli.run("snapshot", "publish", "not-mounted/backups", "--once");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err()).contains("not-mounted");

@@ -82,7 +82,7 @@ final class SnapshotCommandsTest {
   @Test
   void permissionsAreSavedInKeyOrderInFormatTwo() throws IOException {
     answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a");
-    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info(), List.of()));
     answerPage(Optional.empty(), "zone/a", "zone/b");
     answerPage(Optional.of(PageToken.of(BODY, 7)), "stele-auth/grant/a");
     answerPage(Optional.empty(), "stele-auth/mode");
@@ -101,7 +101,7 @@ final class SnapshotCommandsTest {
   @Test
   void permissionsThatSortLastAreSaved() {
     answerPage(Optional.empty(), "config/a");
-    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info(), List.of()));
     answerPage(Optional.empty(), "stele-auth/mode");
     assertThat(cli.run("snapshot", "save", "a.snapshot").out()).startsWith("saved 2 facts");
   }
@@ -110,7 +110,7 @@ final class SnapshotCommandsTest {
   @Test
   void aFileOfSomeKindsIsOfFormatOne() throws IOException {
     answerPage(Optional.empty(), "config/a");
-    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info(), List.of()));
     cli.run("snapshot", "save", "a.snapshot", "--kind", "config");
     try (SnapshotReader reader = SnapshotReader.open(file)) {
       assertThat(reader.header().format()).isOne();
@@ -120,11 +120,13 @@ final class SnapshotCommandsTest {
   @Test
   void restoreReportsRestoredPermissions() throws IOException {
     SnapshotHeader header =
-        new SnapshotHeader("c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2);
+        new SnapshotHeader(
+            "c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2, false, Optional.empty());
     byte[] enforce = "enforce".getBytes(StandardCharsets.UTF_8);
     try (OutputStream out = Files.newOutputStream(file);
         SnapshotWriter writer = new SnapshotWriter(out, header)) {
-      writer.write(new SnapshotFact("stele-auth/mode", enforce, 3, 3, 1, Optional.empty(), "n0"));
+      writer.write(
+          new SnapshotFact("stele-auth/mode", enforce, 3, 3, 1, Optional.empty(), "n0", 0));
       assertThat(writer.finish().facts()).isOne();
     }
     assertThat(cli.run("snapshot", "restore", "a.snapshot", "--data", "data").out())
@@ -181,7 +183,7 @@ final class SnapshotCommandsTest {
   }
 
   private void answerStatus() {
-    cli.store.answer(new ClusterStatus(1, 2, List.of(), ScriptedStore.info()));
+    cli.store.answer(new ClusterStatus(1, 2, List.of(), false, ScriptedStore.info(), List.of()));
   }
 
   private void answerPage(Optional<PageToken> next, String... keys) {
@@ -196,7 +198,8 @@ final class SnapshotCommandsTest {
   @Test
   void restoreShowsTheAddressesThatTheNewClusterWillUse() throws IOException {
     SnapshotHeader header =
-        new SnapshotHeader("c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2);
+        new SnapshotHeader(
+            "c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2, false, Optional.empty());
     try (OutputStream out = Files.newOutputStream(file);
         SnapshotWriter writer = new SnapshotWriter(out, header)) {
       assertThat(writer.finish().facts()).isZero();

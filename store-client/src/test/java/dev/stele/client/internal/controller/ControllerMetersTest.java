@@ -70,7 +70,8 @@ final class ControllerMetersTest {
             List.of(trouble),
             List.of(trouble, trouble),
             false,
-            List.of(PROBLEM));
+            List.of(PROBLEM),
+            Optional.empty());
     Controller controller =
         SimulatedParts.instead(Controller.class, (proxy, method, arguments) -> status);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();

@@ -54,7 +54,7 @@ final class FactTableTest {
     // As a message has it: a string of its own.
     String own = String.valueOf(by.toCharArray());
     return interner
-        .of(new Fact<>(Keys.raw("a/b"), new byte[0], 1, 1, 1, Optional.empty(), own))
+        .of(new Fact<>(Keys.raw("a/b"), new byte[0], 1, 1, 1, Optional.empty(), own, 0))
         .by();
   }
 

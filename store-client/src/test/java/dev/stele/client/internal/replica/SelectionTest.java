@@ -37,7 +37,8 @@ final class SelectionTest {
   @Test
   void selectAllExcludesPermissions() {
     SnapshotHeader withPermissions =
-        new SnapshotHeader("c", 0, 1, 1, 3, Instant.EPOCH, List.of(), "test", 2);
+        new SnapshotHeader(
+            "c", 0, 1, 1, 3, Instant.EPOCH, List.of(), "test", 2, false, Optional.empty());
     SnapshotHeader before = new SnapshotHeader("c", 0, 1, 1, 2, Instant.EPOCH, List.of(), "test");
     SnapshotFact mode = new SnapshotFact("stele-auth/mode", new byte[0], 1, 1, 1, Optional.empty());
     assertThat(new Selection(Selector.all()).has(mode, withPermissions)).isFalse();

@@ -22,7 +22,8 @@ final class TracedWritesTest {
             Optional.empty(),
             Optional.empty(),
             "",
-            "trace " + revision));
+            "trace " + revision,
+            0));
   }
 
   private String between(int key, long after, long through) {

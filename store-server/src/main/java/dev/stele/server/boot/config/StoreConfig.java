@@ -4,7 +4,6 @@ package dev.stele.server.boot.config;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.storage.StorageSettings.Compression;
 import dev.stele.tls.TlsFiles;
@@ -48,84 +47,6 @@ public record StoreConfig(
     if (!problems.isEmpty()) {
       throw new ConfigException(problems);
     }
-  }
-
-  /** For a node, as opposed to a relay. */
-  public StoreConfig(
-      Cluster cluster,
-      Node node,
-      Api api,
-      Raft raft,
-      Http http,
-      Tls tls,
-      Storage storage,
-      Compaction compaction,
-      Members members,
-      Auth auth,
-      Log log,
-      Etcd etcd,
-      Web web,
-      Trace trace) {
-    this(
-        cluster,
-        node,
-        api,
-        raft,
-        http,
-        tls,
-        storage,
-        compaction,
-        members,
-        auth,
-        log,
-        etcd,
-        web,
-        trace,
-        Relay.OFF);
-  }
-
-  /** Without the etcd listener, the JSON listener and tracing. */
-  public StoreConfig(
-      Cluster cluster,
-      Node node,
-      Api api,
-      Raft raft,
-      Http http,
-      Tls tls,
-      Storage storage,
-      Compaction compaction,
-      Members members,
-      Auth auth,
-      Log log) {
-    this(
-        cluster,
-        node,
-        api,
-        raft,
-        http,
-        tls,
-        storage,
-        compaction,
-        members,
-        auth,
-        log,
-        Etcd.OFF,
-        Web.OFF,
-        Trace.OFF);
-  }
-
-  /** Without TLS, and with the default authorization settings. */
-  public StoreConfig(
-      Cluster cluster,
-      Node node,
-      Api api,
-      Raft raft,
-      Http http,
-      Storage storage,
-      Compaction compaction,
-      Members members,
-      Log log) {
-    this(cluster, node, api, raft, http, Tls.OFF, storage, compaction, members, Auth.USUAL, log);
   }
 
   /** Returns a builder, for programs that embed a node. */
@@ -320,41 +241,6 @@ public record StoreConfig(
       founding = Settings.CLUSTER_FOUNDING.require(founding);
     }
 
-    /** For a cluster that a majority of its founders may form. */
-    public Cluster(
-        String name,
-        String secret,
-        String secretFile,
-        List<NodeAddress> nodes,
-        boolean join,
-        SortedMap<String, KindPolicy> kinds,
-        String auth,
-        Rejoin rejoin) {
-      this(name, secret, secretFile, nodes, join, kinds, auth, rejoin, Founding.MAJORITY);
-    }
-
-    /** For a node that rejoins after it has lost its data. */
-    public Cluster(
-        String name,
-        String secret,
-        String secretFile,
-        List<NodeAddress> nodes,
-        boolean join,
-        SortedMap<String, KindPolicy> kinds,
-        String auth) {
-      this(name, secret, secretFile, nodes, join, kinds, auth, Rejoin.EMPTY);
-    }
-
-    /** Without a secret file, and without authorization in a new cluster. */
-    public Cluster(
-        String name,
-        String secret,
-        List<NodeAddress> nodes,
-        boolean join,
-        SortedMap<String, KindPolicy> kinds) {
-      this(name, secret, "", nodes, join, kinds, "");
-    }
-
     NodeAddress node(String id) {
       return nodes.stream().filter(node -> node.id().equals(id)).findFirst().orElseThrow();
     }
@@ -390,17 +276,6 @@ public record StoreConfig(
       maxFeatureLevel = Settings.NODE_MAX_FEATURE_LEVEL.require(maxFeatureLevel);
       leaderPriority = Settings.NODE_LEADER_PRIORITY.require(leaderPriority);
       maxHeapBytes = Settings.NODE_MAX_HEAP.require(maxHeapBytes);
-    }
-
-    /** With the default share of the heap. */
-    public Node(
-        String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel, int leaderPriority) {
-      this(id, dataDir, stopTimeout, maxFeatureLevel, leaderPriority, 0);
-    }
-
-    /** With the lowest leader priority. */
-    public Node(String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel) {
-      this(id, dataDir, stopTimeout, maxFeatureLevel, 0);
     }
 
     /**
@@ -490,24 +365,15 @@ public record StoreConfig(
       alsoListen = Settings.HTTP_ALSO_LISTEN.require(List.copyOf(alsoListen));
     }
 
-    /** At one address. */
-    public Http(Endpoint listen, boolean tls) {
-      this(listen, tls, List.of());
-    }
-
     /** The addresses of {@link #alsoListen}. */
     public List<Http> otherListeners() {
       return alsoListen.stream()
           .map(url ->
               new Http(
                   endpoint(Settings.HTTP_ALSO_LISTEN, url.replaceFirst(".*//", "")),
-                  url.startsWith("https:")))
+                  url.startsWith("https:"),
+                  List.of()))
           .toList();
-    }
-
-    /** Without TLS. */
-    public Http(Endpoint listen) {
-      this(listen, false);
     }
   }
 
@@ -549,7 +415,14 @@ public record StoreConfig(
             Settings.ETCD_PROGRESS_INTERVAL.defaultValue(),
             "",
             "",
-            "");
+            "",
+            Settings.ETCD_MAX_TXN_OPS.defaultValue(),
+            Settings.ETCD_MAX_REQUEST_BYTES.defaultValue(),
+            List.of(),
+            "",
+            true,
+            List.of(),
+            Settings.ETCD_QUOTA.defaultValue());
 
     public Etcd {
       listen = Settings.ETCD_LISTEN.require(listen);
@@ -565,35 +438,6 @@ public record StoreConfig(
       plaintext = Settings.ETCD_PLAINTEXT.require(List.copyOf(plaintext));
       quotaBytes = Settings.ETCD_QUOTA.require(quotaBytes);
       List<Endpoint> unused = endpoints(alsoListen);
-    }
-
-    /** Without plaintext addresses, and with the largest quota. */
-    public Etcd(
-        Optional<Endpoint> listen,
-        List<String> advertise,
-        Duration progressInterval,
-        String cert,
-        String key,
-        String clientCa,
-        int maxTxnOps,
-        long maxRequestBytes,
-        List<String> alsoListen,
-        String name,
-        boolean clientCertAuth) {
-      this(
-          listen,
-          advertise,
-          progressInterval,
-          cert,
-          key,
-          clientCa,
-          maxTxnOps,
-          maxRequestBytes,
-          alsoListen,
-          name,
-          clientCertAuth,
-          List.of(),
-          Settings.ETCD_QUOTA.defaultValue());
     }
 
     /** Whether {@code address} is one of {@link #plaintext}. */
@@ -613,53 +457,6 @@ public record StoreConfig(
 
     private static List<Endpoint> endpoints(List<String> addresses) {
       return addresses.stream().map(it -> endpoint(Settings.ETCD_ALSO_LISTEN, it)).toList();
-    }
-
-    /** Common names identify callers. */
-    public Etcd(
-        Optional<Endpoint> listen,
-        List<String> advertise,
-        Duration progressInterval,
-        String cert,
-        String key,
-        String clientCa,
-        int maxTxnOps,
-        long maxRequestBytes,
-        List<String> alsoListen,
-        String name) {
-      this(
-          listen,
-          advertise,
-          progressInterval,
-          cert,
-          key,
-          clientCa,
-          maxTxnOps,
-          maxRequestBytes,
-          alsoListen,
-          name,
-          true);
-    }
-
-    /** With etcd's default limits. */
-    public Etcd(
-        Optional<Endpoint> listen,
-        List<String> advertise,
-        Duration progressInterval,
-        String cert,
-        String key,
-        String clientCa) {
-      this(
-          listen,
-          advertise,
-          progressInterval,
-          cert,
-          key,
-          clientCa,
-          Settings.ETCD_MAX_TXN_OPS.defaultValue(),
-          Settings.ETCD_MAX_REQUEST_BYTES.defaultValue(),
-          List.of(),
-          "");
     }
   }
 
@@ -702,7 +499,17 @@ public record StoreConfig(
       List<String> cipherSuites,
       Optional<LocalDate> caGraceUntil) {
     /** TLS is disabled. */
-    public static final Tls OFF = new Tls(NodeTls.Mode.OFF, "", "", "", "");
+    public static final Tls OFF =
+        new Tls(
+            NodeTls.Mode.OFF,
+            "",
+            "",
+            "",
+            "",
+            Settings.TLS_MIN_VERSION.defaultValue(),
+            Settings.TLS_MAX_VERSION.defaultValue(),
+            List.of(),
+            Optional.empty());
 
     public Tls {
       cert = Settings.TLS_CERT.require(cert);
@@ -712,32 +519,6 @@ public record StoreConfig(
       minVersion = Settings.TLS_MIN_VERSION.require(minVersion);
       maxVersion = Settings.TLS_MAX_VERSION.require(maxVersion);
       cipherSuites = Settings.TLS_CIPHER_SUITES.require(List.copyOf(cipherSuites));
-    }
-
-    /** Without a grace period for CAs. */
-    public Tls(
-        NodeTls.Mode mode,
-        String cert,
-        String key,
-        String ca,
-        String clientCa,
-        String minVersion,
-        String maxVersion,
-        List<String> cipherSuites) {
-      this(mode, cert, key, ca, clientCa, minVersion, maxVersion, cipherSuites, Optional.empty());
-    }
-
-    /** With all supported versions and cipher suites. */
-    public Tls(NodeTls.Mode mode, String cert, String key, String ca, String clientCa) {
-      this(
-          mode,
-          cert,
-          key,
-          ca,
-          clientCa,
-          Settings.TLS_MIN_VERSION.defaultValue(),
-          Settings.TLS_MAX_VERSION.defaultValue(),
-          List.of());
     }
 
     /** The accepted versions and cipher suites. */
@@ -809,16 +590,6 @@ public record StoreConfig(
       keepBytes = Settings.COMPACTION_KEEP_SIZE.require(keepBytes);
       interval = Settings.COMPACTION_INTERVAL.require(interval);
     }
-
-    /** With limits that are applied continuously. */
-    public Compaction(Duration keepAge, int keepRevisions, long keepBytes, boolean followEtcd) {
-      this(keepAge, keepRevisions, keepBytes, followEtcd, Duration.ZERO);
-    }
-
-    /** With the default size limit. */
-    public Compaction(Duration keepAge, int keepRevisions) {
-      this(keepAge, keepRevisions, CompactionPolicy.standard().keepBytes(), false);
-    }
   }
 
   /**
@@ -846,16 +617,11 @@ public record StoreConfig(
    * @param anonymous whether callers without a certificate or token are served
    */
   public record Auth(Duration staleAccess, Anonymous anonymous) {
-    static final Auth USUAL = new Auth(Settings.AUTH_STALE_ACCESS.defaultValue());
+    static final Auth USUAL = new Auth(Settings.AUTH_STALE_ACCESS.defaultValue(), Anonymous.ALLOW);
 
     public Auth {
       staleAccess = Settings.AUTH_STALE_ACCESS.require(staleAccess);
       anonymous = Settings.AUTH_ANONYMOUS.require(anonymous);
-    }
-
-    /** With anonymous callers allowed. */
-    public Auth(Duration staleAccess) {
-      this(staleAccess, Anonymous.ALLOW);
     }
   }
 

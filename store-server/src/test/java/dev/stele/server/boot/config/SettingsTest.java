@@ -317,9 +317,10 @@ final class SettingsTest {
 
   @Test
   void directlyConstructedRecordIsValidated() {
-    assertThatThrownBy(() -> new StoreConfig.Http(new Endpoint("127.0.0.1", 65_536)))
+    assertThatThrownBy(
+            () -> new StoreConfig.Http(new Endpoint("127.0.0.1", 65_536), false, List.of()))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> new StoreConfig.Node("N", Path.of("x"), Duration.ZERO, 0))
+    assertThatThrownBy(() -> new StoreConfig.Node("N", Path.of("x"), Duration.ZERO, 0, 0, 0))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining("node.id: \"N\" is invalid");
   }
