@@ -72,6 +72,16 @@ final class PublishedPomsTest {
         .contains("spring-boot-starter");
   }
 
+  /** A user's build ignores our dependency management, and would get the Netty that gRPC names. */
+  @Test
+  void theServerChoosesItsOwnNetty() throws Exception {
+    Document server = pom("store-server");
+    assertThat(texts(server, "//dependency[artifactId='grpc-netty']//exclusion/*"))
+        .containsExactly("io.netty", "*");
+    assertThat(texts(server, "//dependency[groupId='io.netty']/artifactId"))
+        .contains("netty-codec-http2");
+  }
+
   /** The shade plugin replaces both slashes with the platform's separator, even in a regex. */
   @Test
   void noFilterRegexDependsOnTheFileSeparator() throws Exception {

@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("integration")
 final class IsolationIT {
   private static final String DONE = "the cluster survived its leader";
+  private static final String PROPERTY = "system property ";
 
   static Path jarOf(String type) throws Exception {
     Class<?> loaded = Class.forName(type, false, IsolationIT.class.getClassLoader());
@@ -57,7 +58,11 @@ final class IsolationIT {
 
   @Test
   void aSecureClusterRunsBesideOldProtobufGrpcAndSlf4j(@TempDir Path temp) throws Exception {
-    assertThat(runApplication(temp, "target/application/*")).contains(DONE);
+    assertThat(runApplication(temp, "target/application/*"))
+        .contains(DONE)
+        .as("the system properties of the application's own Netty")
+        .doesNotContain(PROPERTY + "io.netty.")
+        .contains(PROPERTY + "dev.stele.embedded.inside.io.netty.jfr.enabled");
   }
 
   @Test
@@ -120,6 +125,7 @@ final class IsolationIT {
           System.out.println(served ? DONE : "no metrics");
         }
       }
+      System.getProperties().keySet().forEach(name -> System.out.println(PROPERTY + name));
     }
   }
 }

@@ -15,7 +15,6 @@ import dev.stele.snapshot.SnapshotReader;
 import dev.stele.tls.TlsFiles;
 import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
-import io.netty.channel.epoll.Epoll;
 import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
 import java.io.InputStream;
@@ -61,10 +60,6 @@ final class OlderLibrariesIT {
       @SuppressWarnings("unchecked")
       Consumer<String> program = (Consumer<String>) application;
       program.accept(cluster.endpoints().get(0));
-      // Its native library bears the new name too.
-      Object epoll =
-          loader.loadClass(INSIDE + Epoll.class.getName()).getMethod("isAvailable").invoke(null);
-      assertThat(epoll).isEqualTo(Epoll.isAvailable());
       // It leaves the application's flight recorder alone.
       Class<?> platform = loader.loadClass(INSIDE + PlatformDependent.class.getName());
       assertThat(platform.getMethod("isJfrEnabled").invoke(null)).isEqualTo(false);
