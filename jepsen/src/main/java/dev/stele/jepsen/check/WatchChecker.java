@@ -98,22 +98,23 @@ public final class WatchChecker implements Checker {
     }
 
     void next(Operation reported) {
-      if (reported.action() instanceof Action.StartWatch start) {
-        start(start, reported);
-      } else if (reported.action() instanceof Action.Deliver deliver) {
-        wasReported = true;
-        deliver(deliver, reported);
-      } else if (reported.action() instanceof Action.Progress progress) {
-        wasReported = true;
-        if (progress.revision() < position) {
-          findings.add(
-              "mark went back", "a mark is below what was delivered:  " + position, reported);
-        } else {
-          findMissing(progress.revision(), true, "dishonest mark", reported);
-          position = progress.revision();
+      switch (reported.action()) {
+        case Action.StartWatch start -> start(start, reported);
+        case Action.Deliver deliver -> {
+          wasReported = true;
+          deliver(deliver, reported);
         }
-      } else {
-        isStopped = true;
+        case Action.Progress progress -> {
+          wasReported = true;
+          if (progress.revision() < position) {
+            findings.add(
+                "mark went back", "a mark is below what was delivered:  " + position, reported);
+          } else {
+            findMissing(progress.revision(), true, "dishonest mark", reported);
+            position = progress.revision();
+          }
+        }
+        default -> isStopped = true;
       }
     }
 
