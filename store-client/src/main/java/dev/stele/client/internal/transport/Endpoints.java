@@ -287,7 +287,8 @@ public final class Endpoints {
     }
     leader = new Leader(endpoint, term);
     nodes.leads(endpoint.address(), term);
-    if (known == null || known.endpoint != endpoint) {
+    // The first leader is not logged, so that a healthy client never initializes SLF4J.
+    if (known != null && known.endpoint != endpoint) {
       LoggerFactory.getLogger(Endpoints.class)
           .atDebug()
           .addKeyValue("endpoint", endpoint)

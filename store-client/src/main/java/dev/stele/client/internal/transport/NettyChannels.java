@@ -26,6 +26,8 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.internal.logging.InternalLoggerFactory;
+import io.netty.util.internal.logging.JdkLoggerFactory;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -47,6 +49,11 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   private static final String FLIGHT_RECORDER = "io.netty.jfr.enabled";
 
   static {
+    // Our relocated Netty logs to java.util.logging, as gRPC does. It would otherwise initialize
+    // SLF4J, which prints a warning if the application has no provider.
+    if (InternalLoggerFactory.class.getName().startsWith("dev.stele.")) {
+      InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
+    }
     // Netty would set up the flight recorder for events of its buffers, while the first requests
     // wait.
     if (System.getProperty(FLIGHT_RECORDER) == null) {
