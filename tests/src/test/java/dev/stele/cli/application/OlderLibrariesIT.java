@@ -9,6 +9,9 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.luben.zstd.Zstd;
 import com.google.common.base.Preconditions;
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.DesiredState;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotReader;
@@ -23,9 +26,12 @@ import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
@@ -60,6 +66,7 @@ final class OlderLibrariesIT {
       @SuppressWarnings("unchecked")
       Consumer<String> program = (Consumer<String>) application;
       program.accept(cluster.endpoints().get(0));
+      assertAHealthyClientLeavesSlf4jAlone(cluster.endpoints().get(0));
       // It leaves the application's flight recorder alone.
       Class<?> platform = loader.loadClass(INSIDE + PlatformDependent.class.getName());
       assertThat(platform.getMethod("isJfrEnabled").invoke(null)).isEqualTo(false);
@@ -75,6 +82,45 @@ final class OlderLibrariesIT {
             "StoreNameResolver.class",
             "StoreNameResolver$Follower.class",
             "StoreNameResolverProvider.class");
+  }
+
+  /** Writes and reads one fact. */
+  public static final class HealthyClient implements Consumer<String> {
+    @Override
+    public void accept(String endpoints) {
+      Duration timeout = Duration.ofSeconds(30);
+      try (StoreClient store =
+          StoreClient.builder()
+              .endpoints(endpoints)
+              .connectTimeout(timeout)
+              .requestTimeout(timeout)
+              .build()) {
+        store.facts().put(Keys.desired("a"), DesiredState.replicas(3)).join();
+        store.facts().get(Keys.desired("a")).join();
+      }
+    }
+  }
+
+  /** SLF4J would print a warning, because this application has no provider. */
+  private static void assertAHealthyClientLeavesSlf4jAlone(String endpoint) throws Exception {
+    Set<String> loaded = ConcurrentHashMap.newKeySet();
+    try (URLClassLoader loader =
+        new URLClassLoader(classPath(), ClassLoader.getPlatformClassLoader()) {
+          @Override
+          protected Class<?> findClass(String name) throws ClassNotFoundException {
+            loaded.add(name);
+            return super.findClass(name);
+          }
+        }) {
+      @SuppressWarnings("unchecked")
+      Consumer<String> program =
+          (Consumer<String>)
+              loader.loadClass(HealthyClient.class.getName()).getConstructor().newInstance();
+      program.accept(endpoint);
+    }
+    assertThat(loaded)
+        .contains(StoreClient.class.getName())
+        .doesNotContain("org.slf4j.LoggerFactory");
   }
 
   @Test
