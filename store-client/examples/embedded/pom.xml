@@ -13,7 +13,7 @@
     <stele.version>2.0.0-SNAPSHOT</stele.version>
     <spring-boot.version>4.2.1</spring-boot.version>
     <spring-cloud.version>2026.0.1</spring-cloud.version>
-    <shedlock.version>7.13.0</shedlock.version>
+    <shedlock.version>7.12.0</shedlock.version>
     <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
