@@ -33,7 +33,7 @@ public final class JacksonCodecs {
               + kind
               + " cannot load Jackson 3: "
               + e
-              + ". It needs tools.jackson.core:jackson-databind, and"
+              + ". It needs the JDK module java.xml, tools.jackson.core:jackson-databind, and"
               + " com.fasterxml.jackson.core:jackson-annotations 2.23 or newer. If Jackson 2 or a"
               + " BOM selects older annotations, add that version as a dependency; Jackson 2 also"
               + " works with it",
