@@ -167,12 +167,6 @@ public final class StoreClientBuilder {
     return this;
   }
 
-  /** Has no effect, and remains for compatibility. To start faster, use class data sharing. */
-  public StoreClientBuilder shortLived(boolean on) {
-
-    return this;
-  }
-
   /**
    * Sets the executor that completes futures and runs list visitors. By default the client uses its
    * own threads, and starts more while callbacks block. The client does not shut down your

@@ -64,7 +64,7 @@ class FirstCallsTest {
 
   @Test
   void callsInSequenceShareOneConnection() {
-    try (StoreClient client = builder().shortLived(true).discovery(false).build()) {
+    try (StoreClient client = builder().discovery(false).build()) {
       for (int i = 0; i < 10; i++) {
         client.facts().get(KEY).join();
       }
