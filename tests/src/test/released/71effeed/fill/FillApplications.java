@@ -45,7 +45,7 @@ import java.util.concurrent.CountDownLatch;
  * Leaves what the client's recipes store, partly only in the log of a killed node. The arguments
  * are a directory and {@code schemas.txt}. The directory receives {@code data}, {@code
  * backup.snapshot}, every attempt of an effect in {@code effects.txt}, and in {@code verdicts.txt}
- * whether each schema accepted its bodies. Jackson 2 and its modules must be on the class path.
+ * whether each schema accepted its bodies. 1.2.0 ran it with Jackson 2's datatype modules.
  */
 final class FillApplications {
   private static final Duration DAY = Duration.ofHours(24);

@@ -64,9 +64,29 @@ final class Inventory {
     return inventory.lines;
   }
 
+  /** Omits history, for a store with many revisions. */
+  static List<String> ofLatest(StoreClient store) {
+    Inventory inventory = new Inventory(store);
+    inventory.addState();
+    inventory.addLatestFacts();
+    inventory.addRights();
+    return inventory.lines;
+  }
+
+  /** The first lines of an inventory with a state hash. */
+  static List<String> state(StoreClient store) {
+    Inventory inventory = new Inventory(store);
+    inventory.addState();
+    return inventory.lines;
+  }
+
   /** Omits the epoch, and the revision and state hash that depend on it. */
   private void addRestored(ClusterStatus status) {
     lines.add("cluster " + status.info().clusterId() + ", feature level " + status.featureLevel());
+    addLatestFacts();
+  }
+
+  private void addLatestFacts() {
     store
         .facts()
         .raw()

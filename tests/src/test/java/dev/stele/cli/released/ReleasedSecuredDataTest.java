@@ -14,11 +14,8 @@ import dev.stele.client.controller.Next;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Rollout;
 import dev.stele.client.rollout.LiveConfig;
-import dev.stele.server.boot.DataRestore;
 import dev.stele.server.boot.StoreServer;
-import dev.stele.server.boot.config.StoreConfig;
-import dev.stele.server.restore.SnapshotRestore;
-import dev.stele.server.testing.FreePorts;
+import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotReader;
@@ -29,7 +26,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -58,12 +54,23 @@ final class ReleasedSecuredDataTest {
   @MethodSource("releases")
   void aKilledNodeDecidesAsBeforeAndControllersResume(Path release) throws Exception {
     Released.unpack(release.resolve(ARCHIVE), directory);
-    try (StoreServer server = StoreServer.start(config("data"))) {
+    Recorded recorded = new Recorded(release.resolve("secured-data.txt"));
+    try (StoreServer server = ReleasedNode.start(config("data").build())) {
       Decisions decisions = decisions(server);
       try (StoreClient admin = decisions.withCertificate("admin").build()) {
-        Released.assertSame(release.resolve("secured-data.txt"), describe(admin, decisions));
+        recorded.assertSame(describe(admin, decisions));
         assertTheEffectIsNotRepeated(admin);
         assertTheRolloutCompletes(admin);
+      }
+    }
+    Released.unpack(release.resolve(ARCHIVE), directory.resolve("copy"));
+    recorded.assertTailIsOnlyInLog(directory.resolve("copy/data"));
+    if (recorded.hasHashOfLowerLevel()) {
+      Released.unpack(release.resolve(ARCHIVE), directory.resolve("held"));
+      try (StoreServer server =
+              ReleasedNode.start(recorded.holdLevel(config("held/data")).build());
+          StoreClient admin = decisions(server).withCertificate("admin").build()) {
+        recorded.assertSameStateHash(admin);
       }
     }
   }
@@ -73,15 +80,19 @@ final class ReleasedSecuredDataTest {
   @MethodSource("releases")
   void aClusterRestoredFromABackupDecidesAsBefore(Path release) throws Exception {
     Released.unpack(release.resolve(ARCHIVE), directory);
-    StoreConfig config = config("restored");
-    try (SnapshotRestore backup =
-        SnapshotRestore.open(directory.resolve("backup.snapshot"), OptionalLong.empty())) {
-      assertThat(DataRestore.run(backup, config, bytes -> {}).summary().facts()).isPositive();
-    }
-    try (StoreServer server = StoreServer.start(config)) {
+    Path backup = directory.resolve("backup.snapshot");
+    Recorded recorded = new Recorded(release.resolve("secured-backup.txt"));
+    try (StoreServer server = ReleasedNode.restore(backup, config("restored").build())) {
       Decisions decisions = decisions(server);
       try (StoreClient admin = decisions.withCertificate("admin").build()) {
-        Released.assertSame(release.resolve("secured-backup.txt"), describe(admin, decisions));
+        recorded.assertSame(describe(admin, decisions));
+      }
+    }
+    if (recorded.hasHashOfLowerLevel()) {
+      try (StoreServer server =
+              ReleasedNode.restore(backup, recorded.holdLevel(config("held")).build());
+          StoreClient admin = decisions(server).withCertificate("admin").build()) {
+        recorded.assertSameStateHash(admin);
       }
     }
   }
@@ -165,23 +176,17 @@ final class ReleasedSecuredDataTest {
         .phase();
   }
 
-  private Decisions decisions(StoreServer server) throws InterruptedException {
-    assertThat(server.awaitReady(TIMEOUT)).isTrue();
+  private Decisions decisions(StoreServer server) {
     return new Decisions(server.apiAddress().toString(), directory.resolve("credentials"));
   }
 
   /** It does not set {@code cluster.auth}: the mode has to come from the data. */
-  private StoreConfig config(String data) {
-    return StoreConfig.builder()
-        .dataDir(directory.resolve(data))
-        .ports(FreePorts.findRow(3))
-        .set("raft.min-free-space", "0B")
-        .set("storage.reserve", "0B")
+  private ConfigBuilder config(String data) {
+    return ReleasedNode.config(directory.resolve(data))
         .set("cluster.name", "prod")
         .set("tls.mode", "require")
         .set("tls.ca", directory.resolve("credentials/ca.crt").toString())
         .set("tls.cert", directory.resolve("credentials/n0.crt").toString())
-        .set("tls.key", directory.resolve("credentials/n0.key").toString())
-        .build();
+        .set("tls.key", directory.resolve("credentials/n0.key").toString());
   }
 }
