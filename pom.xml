@@ -160,7 +160,6 @@
     <byte-buddy.version>1.18.18</byte-buddy.version>
     <awaitility.version>4.4.1</awaitility.version>
     <byteman.version>4.0.27</byteman.version>
-    <japicmp.version>1.1.0</japicmp.version>
     <jmh.version>1.37</jmh.version>
     <kubernetes-model.version>8.0.0</kubernetes-model.version>
     <!-- Later ones do not resolve. -->

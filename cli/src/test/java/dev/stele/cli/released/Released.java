@@ -3,6 +3,7 @@ package dev.stele.cli.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.testsupport.ReleasedInterface;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -10,7 +11,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -18,13 +18,11 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 
 /**
- * What earlier releases promised to their users: a folder each in {@code tests/src/test/released},
- * whose README tells how one is made. What this build has in their place is written to {@code
- * target/released}, from where the next release's folder is filled.
+ * The fixtures of earlier releases: a directory each in {@code tests/src/test/released}, whose
+ * README explains how to add one.
  */
 public final class Released {
   private static final Path ROOT = Path.of("").toAbsolutePath().getParent();
-  static final Path NOW = Path.of("target", "released");
 
   /** Begins a line that says what a program must give: of those there may not be more. */
   static final String NEEDS = "needs ";
@@ -48,47 +46,24 @@ public final class Released {
   }
 
   /**
-   * Checks that {@code now} still has each line that any release has in {@code file}. An indented
-   * line belongs to the last one that is not.
+   * Checks that {@code now} still has each line of an interface of 1.2.0, and requires no more
+   * arguments. An indented line belongs to the last one that is not indented.
+   *
+   * @param ours selects the lines to check; other tests check the rest
    */
-  public static void assertKept(String file, List<String> now) {
-    assertKept(file, now, line -> true);
-  }
-
-  /** As above, for the lines of {@code file} that are {@code ours}: others hold the rest. */
   public static void assertKept(String file, List<String> now, Predicate<String> ours) {
-    write(file, now);
+    ReleasedInterface released = new ReleasedInterface(file);
     Set<String> present = whole(now);
-    for (Path release : all()) {
-      Set<String> promised = whole(read(release.resolve(file)));
-      promised.removeIf(ours.negate());
-      // What programs need not give any more may be given still.
-      assertThat(
-              promised.stream()
-                  .filter(line -> !line.contains(": " + NEEDS) && !present.contains(line)))
-          .as("what %s had and this build has not, or not so", release.resolve(file))
-          .isEmpty();
-      assertThat(
-              present.stream()
-                  .filter(line -> line.contains(": " + NEEDS) && !promised.contains(line))
-                  .filter(line -> promised.contains(line.substring(0, line.indexOf(": ")))))
-          .as("what programs did not have to give by %s", release.resolve(file))
-          .isEmpty();
-    }
-  }
-
-  /** Checks that each file of one release has no line that is missing from its current lines. */
-  static void assertKeptFrom(Path release, Map<String, List<String>> files) {
-    files.forEach((file, now) -> {
-      if (!Files.exists(release.resolve(file))) {
-        write(file, now);
-      }
-    });
-    files.forEach((file, now) -> {
-      Set<String> lost = whole(read(release.resolve(file)));
-      lost.removeAll(whole(now));
-      assertThat(lost).as("lines of %s that this build lacks", release.resolve(file)).isEmpty();
-    });
+    Set<String> promised = whole(released.lines());
+    promised.removeIf(ours.negate());
+    // A required argument may become optional.
+    released.assertKept(
+        promised.stream().filter(line -> !line.contains(": " + NEEDS)).toList(), present);
+    released.assertDeliberate(
+        present.stream()
+            .filter(line -> line.contains(": " + NEEDS) && !promised.contains(line))
+            .filter(line -> promised.contains(line.substring(0, line.indexOf(": "))))
+            .toList());
   }
 
   private static Set<String> whole(List<String> lines) {
@@ -105,15 +80,6 @@ public final class Released {
     return whole;
   }
 
-  /** Checks that {@code now} has exactly the lines of a release's file. */
-  static void assertSame(Path file, List<String> now) {
-    // Every release has a file of this name, and only a new release still lacks it.
-    if (!Files.exists(file)) {
-      write(file.getFileName().toString(), now);
-    }
-    assertThat(now).as("%s", file).containsExactlyElementsOf(read(file));
-  }
-
   public static void unpack(Path archive, Path target) throws IOException {
     try (ZipInputStream zip = new ZipInputStream(Files.newInputStream(archive))) {
       for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
@@ -125,22 +91,6 @@ public final class Released {
           Files.copy(zip, file);
         }
       }
-    }
-  }
-
-  private static List<String> read(Path file) {
-    try {
-      return Files.readAllLines(file);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private static void write(String file, List<String> lines) {
-    try {
-      Files.write(Files.createDirectories(NOW).resolve(file), lines);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
     }
   }
 

@@ -1,30 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
+import dev.stele.testsupport.ReleasedInterface;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectMapper;
 
-/** The Spring properties of every release keep their names, types and defaults. */
+/** The Spring properties of 1.2.0 keep their names, types and defaults. */
 final class ReleasedPropertiesTest {
   private static final String METADATA = "spring-configuration-metadata.json";
 
   @Test
   void everyReleasedPropertyIsUnchanged() throws IOException {
-    List<String> current = properties(Path.of("target/classes/META-INF", METADATA));
-    try (Stream<Path> releases = Files.list(Path.of("../../tests/src/test/released"))) {
-      assertThat(releases.map(release -> release.resolve(METADATA)).filter(Files::exists))
-          .isNotEmpty()
-          .allSatisfy(file -> assertThat(properties(file)).isNotEmpty().isSubsetOf(current));
-    }
+    ReleasedInterface released = new ReleasedInterface(METADATA);
+    released.assertKept(
+        properties(released.path()), properties(Path.of("target/classes/META-INF", METADATA)));
   }
 
   private static List<String> properties(Path metadata) throws IOException {

@@ -12,6 +12,7 @@ import dev.stele.server.api.WatchCall;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.model.Reason;
+import dev.stele.testsupport.ReleasedInterface;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
@@ -49,7 +50,6 @@ final class ObservabilityTest {
   private static final Path DASHBOARD = ROOT.resolve("config/grafana/stele-dashboard.json");
   private static final Path ALERTS = ROOT.resolve("config/prometheus/alerts.yaml");
   private static final Path SCRAPE = ROOT.resolve("config/prometheus/prometheus.yaml");
-  private static final Path RELEASED = ROOT.resolve("tests/src/test/released");
 
   private static final Pattern SAMPLE =
       Pattern.compile("([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\\{(.*)})? [^ ]+");
@@ -258,30 +258,18 @@ final class ObservabilityTest {
     GeneratedFile.assertPageCurrent("docs/reference/metrics.md", page.toString());
   }
 
-  /**
-   * Each release has a folder with its metrics. This writes the present ones, for the next release.
-   */
+  /** A released line has a metric's name and its labels. */
   @Test
-  void everyMetricOfEarlierReleasesIsStillThereWithItsLabels() throws IOException {
-    Files.write(
-        Files.createDirectories(Path.of("target/released")).resolve("metrics.txt"),
-        EXPOSED.entrySet().stream()
-            .filter(metric -> metric.getKey().startsWith("stele_"))
-            .map(metric -> metric.getKey() + " " + String.join(" ", metric.getValue()))
-            .toList());
-    try (Stream<Path> releases = Files.list(RELEASED).filter(Files::isDirectory)) {
-      for (Path release : releases.toList()) {
-        assertThat(Files.readAllLines(release.resolve("metrics.txt")))
-            .isNotEmpty()
-            .allSatisfy(line -> {
-              List<String> words = List.of(line.split(" ", -1));
-              assertThat(EXPOSED).as(line).containsKey(words.get(0));
-              assertThat(EXPOSED.get(words.get(0)))
-                  .as(line)
-                  .containsAll(words.subList(1, words.size()));
-            });
-      }
-    }
+  void everyReleasedMetricIsStillThereWithItsLabels() {
+    ReleasedInterface released = new ReleasedInterface("metrics.txt");
+    released.assertKept(
+        released.lines(), released.lines().stream().filter(ObservabilityTest::isExposed).toList());
+  }
+
+  private static boolean isExposed(String metricAndLabels) {
+    List<String> words = List.of(metricAndLabels.split(" ", -1));
+    Set<String> labels = EXPOSED.get(words.getFirst());
+    return labels != null && labels.containsAll(words.subList(1, words.size()));
   }
 
   @Test

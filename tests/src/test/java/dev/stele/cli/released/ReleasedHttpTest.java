@@ -6,33 +6,30 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.FreePorts;
+import dev.stele.testsupport.ReleasedInterface;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectMapper;
 
 /**
- * The JSON API keeps the routes and fields of every release. On a release's data, the JSON API and
- * the etcd listener give that release's responses, to which they may add fields.
+ * The JSON API keeps the routes and fields of 1.2.0. On that release's data, the JSON API and the
+ * etcd listener give that release's responses, to which they may add fields.
  */
 @Tag("integration")
 final class ReleasedHttpTest {
-  private static final String REQUESTS = "requests.txt";
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final HttpClient HTTP =
@@ -55,25 +52,22 @@ final class ReleasedHttpTest {
   @TempDir Path directory;
   private int port;
 
-  static List<Path> releases() {
-    return Released.with(REQUESTS);
-  }
-
-  @ParameterizedTest
-  @MethodSource("releases")
-  void routesAndResponsesAreKept(Path release) throws Exception {
-    Released.unpack(release.resolve("data.zip"), directory);
+  @Test
+  void routesAndResponsesAreKept() throws Exception {
+    ReleasedInterface requests = new ReleasedInterface("requests.txt");
+    Released.unpack(requests.path().resolveSibling("data.zip"), directory);
     port = FreePorts.findRow(5);
     try (StoreServer server = StoreServer.start(config())) {
       assertThat(server.awaitReady(TIMEOUT)).isTrue();
       List<String> responses = new ArrayList<>();
-      for (String request : Files.readAllLines(release.resolve(REQUESTS))) {
+      for (String request : requests.lines()) {
         if (!request.isBlank() && !request.startsWith("#")) {
           responses.addAll(Released.section(request, describe(send(request))));
         }
       }
       List<String> routes = routes(JSON.readTree(send("GET /v1/openapi.json").body()));
-      Released.assertKeptFrom(release, Map.of("routes.txt", routes, "responses.txt", responses));
+      Released.assertKept("routes.txt", routes, line -> true);
+      Released.assertKept("responses.txt", responses, line -> true);
     }
   }
 

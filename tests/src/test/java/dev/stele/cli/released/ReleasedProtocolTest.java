@@ -13,6 +13,7 @@ import com.google.protobuf.DescriptorProtos.MethodDescriptorProto;
 import com.google.protobuf.DescriptorProtos.ServiceDescriptorProto;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import com.google.protobuf.GeneratedFile;
+import dev.stele.testsupport.ReleasedInterface;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,22 +24,14 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 /**
- * Whoever speaks the protocol of an earlier release is understood: clients, nodes that are not
- * upgraded yet, and the entries of a log.
+ * The protocol keeps everything that 1.2.0 has: for its clients, for nodes that are not upgraded
+ * yet, and for the log entries of every release.
  */
 final class ReleasedProtocolTest {
-  private static final String FILE = "protocol.binpb";
-
   @Test
   void everyMethodMessageFieldAndValueIsStillThere() throws Exception {
-    FileDescriptorSet now = now();
-    Files.write(Files.createDirectories(Released.NOW).resolve(FILE), now.toByteArray());
-    Set<String> present = parts(now);
-    for (Path release : Released.all()) {
-      assertThat(parts(read(release.resolve(FILE))).stream().filter(it -> !present.contains(it)))
-          .as("what %s has and this build has not, or not so", release.resolve(FILE))
-          .isEmpty();
-    }
+    ReleasedInterface released = new ReleasedInterface("protocol.binpb");
+    released.assertKept(parts(read(released.path())), parts(now()));
   }
 
   private static FileDescriptorSet read(Path file) throws IOException {

@@ -8,6 +8,7 @@ import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import dev.stele.testsupport.ReleasedInterface;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
@@ -26,9 +27,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class ConfigLoaderTest {
   private static final Path SHIPPED = Path.of("../config/server.yaml");
 
-  /** It has a folder for each release, with the file as it was shipped. */
-  private static final Path RELEASED = Path.of("../tests/src/test/released");
-
   private static final Pattern VARIABLE = Pattern.compile("# (STELE_[A-Z_]+):");
 
   @TempDir private Path directory;
@@ -41,26 +39,21 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void earlierReleasesFilesAndDefaultsKeepTheirMeaning() throws IOException {
-    List<String> defaults = effective(ConfigSources.none());
-    List<String> variables = Settings.all().stream().map(Setting::environmentVariable).toList();
-    try (Stream<Path> releases = Files.list(RELEASED).filter(Files::isDirectory)) {
-      assertThat(releases.map(release -> release.resolve(SHIPPED.getFileName())))
-          .isNotEmpty()
-          .allSatisfy(file -> {
-            assertThat(effective(ConfigSources.none().withFile(file))).isEqualTo(defaults);
-            assertThat(VARIABLE.matcher(Files.readString(file)).results())
-                .extracting(found -> found.group(1))
-                .isNotEmpty()
-                .isSubsetOf(variables);
-          });
-    }
+  void theReleasedFileAndItsDefaultsKeepTheirMeaning() throws IOException {
+    ReleasedInterface released = new ReleasedInterface("server.yaml");
+    released.assertKept(
+        effective(ConfigSources.none().withFile(released.path())), effective(ConfigSources.none()));
+    released.assertKept(
+        VARIABLE
+            .matcher(Files.readString(released.path()))
+            .results()
+            .map(it -> it.group(1))
+            .toList(),
+        Settings.all().stream().map(Setting::environmentVariable).toList());
   }
 
-  /** Leaves out the defaults that changed in 0.4.0 and 1.0.0. They affect only speed and memory. */
   private static List<String> effective(ConfigSources sources) {
     return ConfigLoader.load(sources).values().stream()
-        .filter(value -> !value.key().matches("storage.((row|block)-cache|flush-commands)"))
         .map(value -> value.key() + " = " + value.value())
         .toList();
   }
