@@ -11,6 +11,7 @@ import dev.stele.testsupport.ReleasedInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,7 +19,11 @@ import org.junit.jupiter.api.io.TempDir;
 /** The Java examples in the manual of 1.2.0 compile unchanged, and run against this build. */
 @Tag("integration")
 final class ReleasedExamplesTest {
-  private static final List<String> NEED_CERTIFICATES = List.of("tenants-1.txt", "tls-1.txt");
+  /** Only these pages' examples are run. Others name hosts, buckets or files outside the test. */
+  private static final Pattern RUNNABLE =
+      Pattern.compile(
+          "(claims|controllers|informers|leader-election|leases|locks|members|retries|rollouts"
+              + "|shared-locks|transactions|watches|workers)-\\d+\\.txt");
 
   @TempDir Path directory;
 
@@ -42,7 +47,7 @@ final class ReleasedExamplesTest {
   private void check(Path file, LocalCluster cluster) throws Exception {
     String example = Files.readString(file);
     PageCode code = new PageCode(directory);
-    if (NEED_CERTIFICATES.contains(file.getFileName().toString())
+    if (!RUNNABLE.matcher(file.getFileName().toString()).matches()
         || PageCode.typeOf(example).isPresent()
         || example.contains("StoreClient store =")) {
       code.check(example);
