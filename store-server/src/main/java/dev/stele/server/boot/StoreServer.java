@@ -63,9 +63,9 @@ import org.slf4j.LoggerFactory;
  * tries a running node's directory, it is refused, but the operating system then releases that
  * node's lock on the directory.
  *
- * <p>From Java 21 on, the node's class loader can be unloaded after {@code close()}, but not if the
- * node has ever transferred leadership: idle threads of Ratis then hold it. So restart the JVM of a
- * three-node application instead of redeploying into it.
+ * <p>The node's class loader can be unloaded after {@code close()}, but not if the node has ever
+ * transferred leadership: idle threads of Ratis then hold it. So restart the JVM of a three-node
+ * application instead of redeploying into it.
  *
  * <p>{@code Options.withOpenTelemetry} and {@code Options.withMeters} take library types, so they
  * need the unshaded {@code stele-server}. With that artifact, your versions of its libraries must
