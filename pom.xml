@@ -132,7 +132,8 @@
     <spring-cloud.version>2026.0.1</spring-cloud.version>
     <reactor.version>3.9.1</reactor.version>
     <spring-integration.version>7.2.1</spring-integration.version>
-    <shedlock.version>7.13.0</shedlock.version>
+    <!-- Of 7.13.0, shedlock-spring does not resolve. -->
+    <shedlock.version>7.12.0</shedlock.version>
     <picocli.version>4.7.7</picocli.version>
     <jspecify.version>1.0.1</jspecify.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
