@@ -124,12 +124,12 @@ final class ModulePathIT {
             """
             store(store, Kinds.json("text"), KindPolicy.json(), "1");
             try {
-              Kinds.json("machine", Machine.class).codec().encode(new Machine("eu", 8));
-            } catch (IllegalArgumentException e) {
+              Kinds.json("machine", Machine.class);
+            } catch (IllegalStateException e) {
               System.out.println(e.getMessage());
             }
             """);
-    assertThat(output).contains("text true", "to module tools.jackson.databind");
+    assertThat(output).contains("text true", "opens app to tools.jackson.databind");
   }
 
   private String run(String directives, String body, Class<?>... libraries) throws Exception {

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.luben.zstd.Zstd;
 import com.google.common.base.Preconditions;
 import dev.stele.client.Keys;
@@ -40,6 +38,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.ObjectMapper;
 
 /** The client that users get runs beside whatever versions of its libraries an application has. */
 @Tag("integration")
@@ -173,7 +173,6 @@ final class OlderLibrariesIT {
             SnapshotReader.class,
             TlsFiles.class,
             Zstd.class,
-            // For its own types.
             ObjectMapper.class,
             JsonParser.class,
             JsonProperty.class,

@@ -20,6 +20,7 @@ public final class JacksonCodecs {
   public static <T> BodyCodec<T> of(String kind, Class<T> type) {
     TypeTraits traits = new TypeTraits(type);
     try {
+      requireAccess(type);
       LosslessJson<T> json = new LosslessJson<>(type, traits);
       // Some annotations are loaded only for the first bean, so a missing one would fail a write.
       byte[] unused = json.plain().write(Version.unknownVersion());
@@ -38,6 +39,18 @@ public final class JacksonCodecs {
               + " BOM selects older annotations, add that version as a dependency; Jackson 2 also"
               + " works with it",
           e);
+    }
+  }
+
+  private static void requireAccess(Class<?> type) {
+    if (!type.getModule().isExported(type.getPackageName(), JsonMapper.class.getModule())) {
+      throw new IllegalStateException(
+          "Jackson cannot access "
+              + type.getName()
+              + ": add 'opens "
+              + type.getPackageName()
+              + " to tools.jackson.databind;' to the module-info of "
+              + type.getModule().getName());
     }
   }
 
