@@ -66,7 +66,8 @@ final class ServerLogTest {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     System.setErr(new PrintStream(bytes, true, StandardCharsets.UTF_8));
     try {
-      ServerLog.open(new StoreConfig.Log(format, LogLevel.INFO), "n7", journal);
+      ServerLog.open(
+          new StoreConfig.Log(format, LogLevel.INFO, Duration.ofSeconds(1)), "n7", journal);
       events.run();
     } finally {
       System.setErr(before);

@@ -654,10 +654,5 @@ public record StoreConfig(
     public Log {
       slow = Settings.LOG_SLOW.require(slow);
     }
-
-    /** With the default threshold for slow requests. */
-    public Log(LogFormat format, LogLevel level) {
-      this(format, level, Settings.LOG_SLOW.defaultValue());
-    }
   }
 }

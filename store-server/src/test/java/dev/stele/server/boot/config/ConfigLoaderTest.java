@@ -69,7 +69,8 @@ final class ConfigLoaderTest {
                     Map.of("STELE_LOG_LEVEL", "debug", "STELE_LOG_FORMAT", "text", "PATH", "/bin"))
                 .withOverrides(List.of("log.level=error", "log.level=trace")));
     assertThat(loaded.config().log())
-        .isEqualTo(new StoreConfig.Log(LogFormat.TEXT, LogLevel.TRACE));
+        .isEqualTo(
+            new StoreConfig.Log(LogFormat.TEXT, LogLevel.TRACE, Settings.LOG_SLOW.defaultValue()));
     assertThat(loaded.print())
         .contains("log.level = trace  (--set)\n")
         .contains("log.format = text  (environment STELE_LOG_FORMAT)\n")
