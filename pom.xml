@@ -88,9 +88,9 @@
     <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 ${tests.common}</tests.jvm>
     <!--
       The default metaspace causes full collections that can outlast an election timeout, and C1's default code cache
-      is too small for a JVM that runs many classes.
+      is too small for a JVM that runs many classes. As in the launcher, native access lets nodes use epoll.
     -->
-    <tests.common>-XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m ${jvm.pages} ${tests.common-pool}</tests.common>
+    <tests.common>--enable-native-access=ALL-UNNAMED -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m ${jvm.pages} ${tests.common-pool}</tests.common>
     <!-- Tests make blocking calls with supplyAsync. With two CPUs, these would share a single thread. -->
     <tests.common-pool>-Djava.util.concurrent.ForkJoinPool.common.parallelism=64</tests.common-pool>
     <jvm.pages>-XX:-UseLargePages</jvm.pages>
