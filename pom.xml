@@ -78,7 +78,7 @@
     <!-- .ci/run adds the files that have already passed. -->
     <errorprone.left-out>target/generated-</errorprone.left-out>
     <!-- Error Prone added or widened these checks after most sources were written. .ci/run applies them to changed files. -->
-    <errorprone.newer-checks>-Xep:AnnotateFormatMethod:OFF -Xep:AvoidValueSetter:OFF -Xep:BoxingComparator:OFF -Xep:DistinctVarargsChecker:OFF -Xep:ExposedPrivateType:OFF -Xep:InlineFormatString:OFF -Xep:JdkObsolete:OFF -Xep:JUnitMethodInvoked:OFF -Xep:ListRemoveAmbiguous:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:NotJavadoc:OFF -Xep:RecordComponentOverride:OFF -Xep:ReferenceEquality:OFF -Xep:UndefinedEquals:OFF</errorprone.newer-checks>
+    <errorprone.newer-checks>-Xep:AnnotateFormatMethod:OFF -Xep:AvoidValueSetter:OFF -Xep:BoxingComparator:OFF -Xep:DistinctVarargsChecker:OFF -Xep:ExposedPrivateType:OFF -Xep:IfChainToSwitch:OFF -Xep:InlineFormatString:OFF -Xep:JdkObsolete:OFF -Xep:JUnitMethodInvoked:OFF -Xep:ListRemoveAmbiguous:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:NotJavadoc:OFF -Xep:RecordComponentOverride:OFF -Xep:ReferenceEquality:OFF -Xep:UndefinedEquals:OFF -Xep:UnnamedVariable:OFF</errorprone.newer-checks>
     <!-- A regex for a module's packages that predate NullAway, without "dev.stele.". Never add one. -->
     <nullaway.exempt>none</nullaway.exempt>
     <!--
