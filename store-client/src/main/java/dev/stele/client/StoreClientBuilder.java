@@ -11,7 +11,6 @@ import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsFiles;
 import io.micrometer.observation.ObservationRegistry;
-import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -291,7 +290,7 @@ public final class StoreClientBuilder {
   /** Otherwise the first warning would fail in a background thread, probably during an outage. */
   private static void requireSlf4j2() {
     try {
-      Method unused = Logger.class.getMethod("atWarn");
+      var _ = Logger.class.getMethod("atWarn");
     } catch (NoSuchMethodException e) {
       throw new IllegalStateException(
           "stele-client needs SLF4J 2, but the application has SLF4J 1: declare version 2 of org.slf4j:slf4j-api and of your SLF4J provider",

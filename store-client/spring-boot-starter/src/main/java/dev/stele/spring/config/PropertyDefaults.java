@@ -118,7 +118,7 @@ final class PropertyDefaults
 
     @Override
     @SuppressWarnings("unchecked") // The step returns what the target's getter does.
-    public <T> Bindable<T> onStart(
+    public <T> @Nullable Bindable<T> onStart(
         ConfigurationPropertyName name, Bindable<T> target, BindContext binding) {
       checkSetter();
       int depth = binding.getDepth();
@@ -147,6 +147,7 @@ final class PropertyDefaults
      * Resets come first, because a supplied property may be an alias of a removed one. They run in
      * reverse, because a setter may have changed the default of a later property.
      */
+    @SuppressWarnings("ReferenceEquality") // Two beans may be equal.
     private void begin(Bindable<?> target, BindContext binding) {
       if (binder == null) {
         binder = binding.getBinder();
@@ -185,7 +186,7 @@ final class PropertyDefaults
     }
 
     @Override
-    public Object onFailure(
+    public @Nullable Object onFailure(
         ConfigurationPropertyName name, Bindable<?> target, BindContext binding, Exception error)
         throws Exception {
       afterSetter = null;

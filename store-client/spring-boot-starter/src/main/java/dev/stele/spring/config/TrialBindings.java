@@ -3,6 +3,7 @@ package dev.stele.spring.config;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -71,12 +72,16 @@ final class TrialBindings {
   }
 
   private static void convert(ConfigurableApplicationContext context, Binder binder, String name) {
-    ConfigurationPropertiesBean bean =
-        ConfigurationPropertiesBean.get(context, context.getBean(name), name);
+    ConfigurationPropertiesBean bean = propertiesBean(context, context.getBean(name), name);
     if (bean.asBindTarget().getBindMethod() != BindMethod.VALUE_OBJECT
         && !bean.getAnnotation().ignoreInvalidFields()) {
       binder.bind(bean.getAnnotation().prefix(), bean.asBindTarget(), new ConvertOnly());
     }
+  }
+
+  private static ConfigurationPropertiesBean propertiesBean(
+      ConfigurableApplicationContext context, Object bean, String name) {
+    return Objects.requireNonNull(ConfigurationPropertiesBean.get(context, bean, name), name);
   }
 
   /** Hides the getters from the binder, and drops each value before it reaches a setter. */
@@ -112,7 +117,7 @@ final class TrialBindings {
   private static void bindCopy(ConfigurableApplicationContext context, String name) {
     Object bean = context.getBean(name);
     Class<?> type = ClassUtils.getUserClass(bean);
-    Bindable<?> target = ConfigurationPropertiesBean.get(context, bean, name).asBindTarget();
+    Bindable<?> target = propertiesBean(context, bean, name).asBindTarget();
     if (target.getBindMethod() == BindMethod.VALUE_OBJECT) {
       ConstructorBound.from(context.getBeanFactory(), name, type);
     } else if (bean instanceof Validator || target.getAnnotation(Validated.class) != null) {

@@ -63,6 +63,7 @@ final class SteleLockRegistryIT {
   }
 
   @Test
+  @SuppressWarnings("LockNotBeforeTry") // Closing the clients ends a failed test's locks.
   void anAcquisitionCanHaveItsOwnTtl() throws InterruptedException {
     DistributedLock lock = new SteleLockRegistry(first, "locks/", TIMEOUT).obtain("/ttl");
     DistributedLock elsewhere = new SteleLockRegistry(second, "locks/", TIMEOUT).obtain("/ttl");

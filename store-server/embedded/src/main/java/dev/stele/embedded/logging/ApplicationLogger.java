@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.embedded.logging;
 
-import java.lang.reflect.Method;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,7 +39,7 @@ final class ApplicationLogger {
 
   private static void requireSlf4j2() {
     try {
-      Method unused = Logger.class.getMethod("atWarn");
+      var _ = Logger.class.getMethod("atWarn");
     } catch (NoSuchMethodException e) {
       throw new IllegalStateException(
           "stele-embedded needs SLF4J 2, but the application has SLF4J 1: declare version 2 of org.slf4j:slf4j-api and of your SLF4J provider",
