@@ -99,8 +99,8 @@
 
     <!-- What runs -->
     <ratis.version>3.3.1</ratis.version>
-    <!-- The one that this Ratis is built with. -->
-    <ratis-thirdparty.version>1.1.0</ratis-thirdparty.version>
+    <!-- Must contain the Protobuf that this Ratis is built with. -->
+    <ratis-thirdparty.version>1.1.2</ratis-thirdparty.version>
     <grpc.version>1.86.0</grpc.version>
     <!-- Newer than the version that gRPC names, because the listeners need its security fixes. -->
     <netty.version>4.2.22.Final</netty.version>
@@ -108,7 +108,6 @@
     <google-common-protos.version>2.85.0</google-common-protos.version>
     <jagged.version>1.0.0</jagged.version>
     <zstd-jni.version>1.6.0-3</zstd-jni.version>
-    <!-- Of later ones not every part is published. -->
     <aws-sdk.version>2.61.10</aws-sdk.version>
     <rocksdb.version>11.14.0</rocksdb.version>
     <micrometer.version>1.18.1</micrometer.version>
@@ -124,7 +123,7 @@
     <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <re2j.version>1.9</re2j.version>
     <bucket4j.version>8.24.0</bucket4j.version>
-    <nimbus-jose-jwt.version>10.11.2</nimbus-jose-jwt.version>
+    <nimbus-jose-jwt.version>11.0</nimbus-jose-jwt.version>
     <spring-boot.version>4.2.1</spring-boot.version>
     <spring-framework.version>7.1.1</spring-framework.version>
     <spring-cloud-commons.version>5.1.1</spring-cloud-commons.version>
@@ -140,6 +139,7 @@
     <xchart.version>4.0.4</xchart.version>
     <edn-java.version>0.7.1</edn-java.version>
     <!-- The peers of `stele bench compare`. -->
+    <!-- 0.8.8 needs a vertx-grpc that does not resolve. -->
     <jetcd.version>0.8.7</jetcd.version>
     <curator.version>5.9.0</curator.version>
     <zookeeper.version>3.10.0</zookeeper.version>
