@@ -10,6 +10,7 @@ import java.util.List;
  * identity} of any one of them decrypts it. Needs {@code com.exceptionfactory.jagged:jagged-x25519}
  * on the class path. Immutable.
  */
+@SuppressWarnings("InvalidBlockTag") // Error Prone does not know that methods can be hidden.
 public final class Recipients {
   /** Does not encrypt. */
   public static final Recipients NONE = new Recipients(List.of());

@@ -11,6 +11,7 @@ import java.util.Optional;
  * A place for published snapshots: a directory, or a bucket in an object store. A snapshot appears
  * there only when it is complete. Thread-safe. Every method blocks, for a limited time.
  */
+@SuppressWarnings("InvalidBlockTag") // Error Prone does not know that methods can be hidden.
 public interface SnapshotPlace extends AutoCloseable {
   /** Lists all snapshots, the newest first. */
   List<PublishedSnapshot> list() throws IOException;

@@ -73,6 +73,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Connections between nodes ignore the JVM's proxy settings.
  */
+@SuppressWarnings("InvalidBlockTag") // Error Prone does not know that methods can be hidden.
 public final class StoreServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StoreServer.class);
 

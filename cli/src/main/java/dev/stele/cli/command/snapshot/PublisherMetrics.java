@@ -16,7 +16,7 @@ final class PublisherMetrics implements Consumer<PublisherEvent> {
       """
       # HELP stele_publisher_failures_total Steps of the publisher that failed at the place or the cluster
       # TYPE stele_publisher_failures_total counter
-      stele_publisher_failures_total\s\
+      stele_publisher_failures_total \
       """;
 
   private final Consumer<String> warnings;
