@@ -24,13 +24,7 @@ final class LargeNumbers extends JsonNodeFactory {
       super(value);
     }
 
-    /** The validator then compares the exact value with an integer bound. */
-    @Override
-    public boolean isBigInteger() {
-      return Double.isFinite(_value);
-    }
-
-    /** For an infinite value, {@code asLong} then returns the nearest long. */
+    /** {@code asLong} then returns the nearest long. */
     @Override
     public boolean inLongRange() {
       return true;

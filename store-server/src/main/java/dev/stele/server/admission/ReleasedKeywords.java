@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.admission;
 
-import com.ethlo.time.ITU;
-import com.ethlo.time.LeapSecondException;
 import com.networknt.schema.ExecutionContext;
 import com.networknt.schema.Schema;
 import com.networknt.schema.SchemaContext;
 import com.networknt.schema.SchemaException;
 import com.networknt.schema.SchemaLocation;
 import com.networknt.schema.dialect.Dialect;
-import com.networknt.schema.format.Format;
 import com.networknt.schema.keyword.AnnotationKeyword;
 import com.networknt.schema.keyword.BaseKeywordValidator;
 import com.networknt.schema.keyword.ConstValidator;
@@ -26,13 +23,33 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.BigIntegerNode;
 import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The keywords whose verdicts the validator library has changed. A stored schema must accept the
  * same bodies after an upgrade, so these keep the verdicts of release 1.2.0.
  */
 final class ReleasedKeywords {
+  private static final List<Keyword> BOUNDS =
+      List.of(
+          KeywordType.MINIMUM,
+          KeywordType.MAXIMUM,
+          KeywordType.EXCLUSIVE_MINIMUM,
+          KeywordType.EXCLUSIVE_MAXIMUM);
+
+  private static final List<String> COUNTS =
+      List.of(
+          "minLength",
+          "maxLength",
+          "minItems",
+          "maxItems",
+          "minProperties",
+          "maxProperties",
+          "minContains",
+          "maxContains");
+
   private ReleasedKeywords() {}
 
   static Dialect in(Dialect standard) {
@@ -41,20 +58,60 @@ final class ReleasedKeywords {
             .keyword(new Replaced("const", Const::new))
             .keyword(new Replaced("enum", OneOfValues::new))
             .keyword(new Replaced("multipleOf", MultipleOf::new))
-            .keyword(new Replaced("uniqueItems", UniqueItems::new))
-            .format(new DateTime());
-    // "contains" obeys these if the dialect has them, which draft 7 does not.
-    for (String bound : List.of("minContains", "maxContains")) {
-      if (!standard.getKeywords().containsKey(bound)) {
-        dialect.keyword(new AnnotationKeyword(bound));
-      }
+            .keyword(new Replaced("uniqueItems", UniqueItems::new));
+    ReleasedFormats.ALL.forEach(dialect::format);
+    for (Keyword library : BOUNDS) {
+      dialect.keyword(
+          new Replaced(
+              library.getValue(),
+              (at, value, parent, context) ->
+                  library.newValidator(at, bound(value, parent), parent, context)));
     }
-    return dialect.build();
+    for (String name : COUNTS) {
+      Keyword library = standard.getKeywords().get(name);
+      // "contains" obeys its limits only if the dialect has them, which draft 7 does not.
+      dialect.keyword(
+          library == null ? new AnnotationKeyword(name) : new Replaced(name, counting(library)));
+    }
+    return dialect.keyword(new Replaced("contains", counting(KeywordType.CONTAINS))).build();
+  }
+
+  /**
+   * The library rounds a number to a long before it compares the number with a bound of type long.
+   * Only a schema whose single type is "integer" may round.
+   */
+  private static JsonNode bound(JsonNode value, Schema parent) {
+    boolean rounds = parent.getSchemaNode().path("type").asString("").equals("integer");
+    return rounds || !value.isIntegralNumber()
+        ? value
+        : new BigIntegerNode(value.bigIntegerValue());
+  }
+
+  /** Narrows the limits to an int. That edits the schema, because "contains" reads them there. */
+  private static Factory counting(Keyword library) {
+    String name = library.getValue();
+    return (at, _, parent, context) -> {
+      ObjectNode schema = (ObjectNode) parent.getSchemaNode();
+      for (String count : COUNTS) {
+        JsonNode limit = schema.path(count);
+        if (limit.isNumber() && !limit.isInt()) {
+          boolean isWhole = limit.isIntegralNumber() || limit.doubleValue() % 1 == 0;
+          schema.put(count, isWhole ? Integer.valueOf(limit.numberValue().intValue()) : null);
+        }
+      }
+      boolean isContradictory =
+          name.endsWith("Contains")
+              && schema.path("maxContains").intValue(Integer.MAX_VALUE)
+                  < schema.path("minContains").intValue(1);
+      return isContradictory
+          ? new Contradiction(library, at, schema.get(name), parent, context)
+          : library.newValidator(at, schema.get(name), parent, context);
+    };
   }
 
   private interface Factory {
-    KeywordValidator create(
-        SchemaLocation at, JsonNode value, Schema parent, SchemaContext context);
+    KeywordValidator create(SchemaLocation at, JsonNode value, Schema parent, SchemaContext context)
+        throws Exception;
   }
 
   private record Replaced(String name, Factory factory) implements Keyword {
@@ -65,8 +122,27 @@ final class ReleasedKeywords {
 
     @Override
     public KeywordValidator newValidator(
-        SchemaLocation at, JsonNode value, Schema parent, SchemaContext context) {
+        SchemaLocation at, JsonNode value, Schema parent, SchemaContext context) throws Exception {
       return factory.create(at, value, parent, context);
+    }
+  }
+
+  /** A maxContains below minContains rejects every value, not only arrays. */
+  private static final class Contradiction extends BaseKeywordValidator {
+    Contradiction(
+        Keyword keyword, SchemaLocation at, JsonNode value, Schema parent, SchemaContext context) {
+      super(keyword, value, at, parent, context);
+    }
+
+    @Override
+    public void validate(ExecutionContext run, JsonNode node, JsonNode root, NodePath at) {
+      run.addError(
+          error()
+              .instanceNode(node)
+              .instanceLocation(at)
+              .evaluationPath(run.getEvaluationPath())
+              .message("the schema's maxContains is below its minContains, whose default is 1")
+              .build());
     }
   }
 
@@ -139,31 +215,6 @@ final class ReleasedKeywords {
                 .evaluationPath(run.getEvaluationPath())
                 .locale(run.getExecutionConfig().getLocale())
                 .build());
-      }
-    }
-  }
-
-  /** Also accepts a space between the date and the time. */
-  private static final class DateTime implements Format {
-    @Override
-    public String getName() {
-      return "date-time";
-    }
-
-    @Override
-    public String getMessageKey() {
-      return "format.date-time";
-    }
-
-    @Override
-    public boolean matches(ExecutionContext run, String value) {
-      try {
-        var unused = ITU.parseDateTime(value);
-        return true;
-      } catch (LeapSecondException leap) {
-        return leap.isVerifiedValidLeapYearMonth();
-      } catch (RuntimeException malformed) {
-        return false;
       }
     }
   }

@@ -48,6 +48,23 @@ final class StoredSchemaVerdictsTest {
           DRAFT7,"contains":{},"maxContains":1                    | [1,2]                  | false
           DRAFT7,"format":"date-time"                             | "2020-01-01 10:00:00Z" | true
           DRAFT7,"format":"date-time"                             | "2020-01-01T10:00Z"    | false
+          DRAFT7,"format":"time"                                  | "08:30:06.Z"           | true
+          DRAFT7,"format":"time"                                  | "10:00:00+01:00:00"    | true
+          DRAFT7,"format":"time"                                  | "00:29:60+00:30"       | true
+          DRAFT7,"format":"time"                                  | "22:59:60Z"            | false
+          DRAFT7,"format":"time"                                  | "10:00:00.0123456789Z" | false
+          DRAFT7,"format":"idn-hostname"                          | ".a..b"                | true
+          DRAFT7,"format":"idn-hostname"                          | "a..-b"                | false
+          DRAFT7,"format":"uri-template"                          | "a/{b}"                | true
+          DRAFT7,"format":"uri-template"                          | "a'b"                  | false
+          "minLength":2147483648                                  | "a"                    | true
+          "maxItems":4294967297                                   | [1,2]                  | false
+          "contains":{},"minContains":4294967297                  | [1]                    | true
+          "contains":{},"maxContains":0                           | 1                      | false
+          "not":{"minContains":2,"maxContains":1}                 | []                     | true
+          "type":"integer","maximum":9223372036854775807          | 1e19                   | true
+          "type":["integer","number"],"exclusiveMinimum":0        | 0.5                    | true
+          "type":["integer","number"],"maximum":1                 | 1.5                    | false
           """)
   void theVerdictStays(String keywords, String body, boolean isValid) throws BadJsonException {
     assertThat(violation(keywords, body).isEmpty()).isEqualTo(isValid);
