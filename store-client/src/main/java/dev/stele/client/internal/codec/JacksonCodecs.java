@@ -3,6 +3,7 @@ package dev.stele.client.internal.codec;
 
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.BodyCodec.Decoder;
+import java.util.Arrays;
 import tools.jackson.core.Version;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.json.JsonMapper;
@@ -23,7 +24,7 @@ public final class JacksonCodecs {
       requireAccess(type);
       LosslessJson<T> json = new LosslessJson<>(type, traits);
       // Some annotations are loaded only for the first bean, so a missing one would fail a write.
-      byte[] unused = json.plain().write(Version.unknownVersion());
+      var _ = json.plain().write(Version.unknownVersion());
       DerivedSchema schema = new DerivedSchema(kind, type, json.plain());
       Decoder<T> decoder =
           traits.hasDatabindAnnotations() ? new TwoForms<>(type, traits, json) : json::decode;
@@ -56,7 +57,8 @@ public final class JacksonCodecs {
 
   /**
    * Also reads the form that a type has without its databind annotations. Release 0.5.0 stored that
-   * form if an application had both versions of Jackson.
+   * form if an application had both versions of Jackson. Such a body is converted to the annotated
+   * form, so that the application's deserializers check every value.
    */
   private static final class TwoForms<T> implements Decoder<T> {
     private final Class<T> type;
@@ -81,15 +83,23 @@ public final class JacksonCodecs {
     @Override
     public T decode(byte[] bytes) {
       try {
-        T unused = annotated.read(bytes, type);
-      } catch (RuntimeException otherForm) {
-        try {
-          return bare.read(bytes, type);
-        } catch (RuntimeException neither) {
-          // The body has unknown properties, or the next attempt reports the error.
-        }
+        var _ = annotated.read(bytes, type);
+      } catch (RuntimeException _) {
+        return json.decode(converted(bytes));
       }
       return json.decode(bytes);
+    }
+
+    private byte[] converted(byte[] bytes) {
+      try {
+        T value = bare.read(bytes, type);
+        byte[] converted = annotated.write(value);
+        // If the annotations do not change what is written, no release stored a second form.
+        return Arrays.equals(converted, bare.write(value)) ? bytes : converted;
+      } catch (RuntimeException _) {
+        // The body has unknown properties, or the caller reports the error.
+        return bytes;
+      }
     }
   }
 }

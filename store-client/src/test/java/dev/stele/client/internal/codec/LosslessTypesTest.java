@@ -43,7 +43,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.PropertyNamingStrategies;
+import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.annotation.JsonNaming;
+import tools.jackson.databind.annotation.JsonSerialize;
+import tools.jackson.databind.util.StdConverter;
 
 /** A value reads back as it was written, or else it is refused. */
 final class LosslessTypesTest {
@@ -179,6 +182,40 @@ final class LosslessTypesTest {
   @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
   record Snake(int cpuCount) {}
 
+  record Port(@JsonDeserialize(converter = FromDigits.class) int number) {}
+
+  record Memory(
+      @JsonSerialize(converter = ToGigabytes.class)
+          @JsonDeserialize(converter = FromGigabytes.class)
+          int size) {}
+
+  static final class FromDigits extends StdConverter<String, Integer> {
+    @Override
+    public Integer convert(String text) {
+      if (!text.matches("[1-9]\\d*")) {
+        throw new IllegalArgumentException("not a positive number");
+      }
+      return Integer.valueOf(text);
+    }
+  }
+
+  static final class ToGigabytes extends StdConverter<Integer, String> {
+    @Override
+    public String convert(Integer size) {
+      return size + "G";
+    }
+  }
+
+  static final class FromGigabytes extends StdConverter<String, Integer> {
+    @Override
+    public Integer convert(String text) {
+      if (!text.matches("\\d+G")) {
+        throw new IllegalArgumentException("not a size");
+      }
+      return Integer.valueOf(text.replace("G", ""));
+    }
+  }
+
   @com.fasterxml.jackson.databind.annotation.JsonNaming
   record OldSnake(int cpuCount) {}
 
@@ -302,6 +339,20 @@ final class LosslessTypesTest {
     for (String body : List.of("{'cpu_count':4}", "{'cpuCount':4}", "{'cpu_count':4,'new':1}")) {
       assertThat(codec.decode(json(body))).isEqualTo(new Snake(4));
     }
+  }
+
+  @Test
+  void thePlainFormDoesNotBypassADeserializer() {
+    BodyCodec<Port> port = codec(Port.class);
+    assertThat(port.decode(json("{'number':80}"))).isEqualTo(new Port(80));
+    for (String body : List.of("{'number':-1}", "{'number':'080'}")) {
+      assertThatThrownBy(() -> port.decode(json(body))).hasMessageContaining("not a positive");
+    }
+    BodyCodec<Memory> memory = codec(Memory.class);
+    for (String body : List.of("{'size':'4G'}", "{'size':4}")) {
+      assertThat(memory.decode(json(body))).isEqualTo(new Memory(4));
+    }
+    assertThatThrownBy(() -> memory.decode(json("{'size':-4}"))).hasMessageContaining("not a size");
   }
 
   @Test
