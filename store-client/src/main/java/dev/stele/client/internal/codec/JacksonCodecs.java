@@ -22,6 +22,7 @@ public final class JacksonCodecs {
     TypeTraits traits = new TypeTraits(type);
     try {
       requireAccess(type);
+      Jackson2Modules.warn(kind, traits);
       LosslessJson<T> json = new LosslessJson<>(type, traits);
       // Some annotations are loaded only for the first bean, so a missing one would fail a write.
       var _ = json.plain().write(Version.unknownVersion());

@@ -24,6 +24,7 @@ final class TypeTraits {
   private static final Pattern ACRONYM = Pattern.compile("(get|is|set)\\p{Lu}{2}.*");
 
   private final Set<Type> seen = new HashSet<>();
+  private final Set<String> annotations = new HashSet<>();
   private final Class<?> root;
   private boolean databindAnnotations;
   private boolean acronyms;
@@ -39,6 +40,12 @@ final class TypeTraits {
     return root.getClassLoader() == null
         ? Thread.currentThread().getContextClassLoader()
         : root.getClassLoader();
+  }
+
+  /** Whether the name of one of its classes or annotations contains {@code text}. */
+  boolean uses(String text) {
+    return Stream.concat(seen.stream().map(Type::getTypeName), annotations.stream())
+        .anyMatch(name -> name.contains(text));
   }
 
   boolean hasDatabindAnnotations() {
@@ -78,7 +85,9 @@ final class TypeTraits {
    */
   static boolean isLibrary(Class<?> type) {
     ClassLoader loader = type.getClassLoader();
-    return loader == null || loader == ClassLoader.getPlatformClassLoader() || isDatabind(type);
+    return loader == null
+        || loader.equals(ClassLoader.getPlatformClassLoader())
+        || isDatabind(type);
   }
 
   static boolean isDatabind(Class<?> type) {
@@ -162,6 +171,7 @@ final class TypeTraits {
         Stream.of(member.getAnnotations()).<Class<?>>map(Annotation::annotationType).toList());
     for (Annotation annotation : member.getAnnotations()) {
       String name = annotation.annotationType().getName();
+      annotations.add(name);
       databindAnnotations |= isDatabind(annotation.annotationType());
       if (name.endsWith(".JsonSubTypes")
           && element(annotation, "value") instanceof Annotation[] subtypes) {
