@@ -104,7 +104,7 @@ final class ConfigRoundTripTest {
     Arbitrary<String> names =
         Arbitraries.of("contentType", "content_type", "document", "sha256", "base64", "port");
     return Arbitraries.oneOf(
-        Arbitraries.maps(names, values).ofMaxSize(3).map(it -> Json.object().<JsonNode>setAll(it)),
+        Arbitraries.maps(names, values).ofMaxSize(3).map(it -> Json.object().setAll(it)),
         values.list().ofMaxSize(2).map(items -> Json.array(items, item -> item)));
   }
 
