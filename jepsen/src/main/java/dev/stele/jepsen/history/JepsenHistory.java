@@ -270,20 +270,16 @@ public record JepsenHistory(JepsenHistory.Dialect dialect, List<Operation> opera
     }
 
     private static Action register(Row call, @Nullable Row end) {
-      switch (call.function()) {
-        case "read" -> {
-          return new Action.Read("", text(end == null ? null : end.value()), 0);
-        }
-        case "write" -> {
-          return new Action.Write("", text(call.value()));
-        }
+      return switch (call.function()) {
+        case "read" -> new Action.Read("", text(end == null ? null : end.value()), 0);
+        case "write" -> new Action.Write("", text(call.value()));
         case "cas" -> {
           List<?> values = (List<?>) Objects.requireNonNull(call.value());
           boolean done = end != null && end.type().equals("ok");
-          return new Action.Cas("", text(values.get(0)), text(values.get(1)), done);
+          yield new Action.Cas("", text(values.get(0)), text(values.get(1)), done);
         }
         default -> throw unknown(call);
-      }
+      };
     }
 
     private static Action.Step step(List<?> step) {

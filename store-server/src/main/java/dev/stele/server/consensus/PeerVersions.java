@@ -61,8 +61,7 @@ final class PeerVersions {
     for (NodeAddress node : nodes) {
       if (!supported.contains(node.id())) {
         // A failure says nothing about the release, and the next round asks again.
-        CompletableFuture<Void> unused =
-            statuses.of(node.id(), dueNanos).thenAccept(status -> check(node.id(), status));
+        var _ = statuses.of(node.id(), dueNanos).thenAccept(status -> check(node.id(), status));
       }
     }
   }

@@ -119,7 +119,7 @@ final class ReleasedApplicationsTest {
   private static void assertChildrenKeepTheirOwners(StoreClient store) {
     long before = store.cluster().status().join().info().revision();
     Set<String> reconciled = ConcurrentHashMap.newKeySet();
-    try (Controller unused = Applications.deployments(store, reconciled::add)) {
+    try (Controller _ = Applications.deployments(store, reconciled::add)) {
       await()
           .atMost(TIMEOUT)
           .untilAsserted(() -> {
@@ -212,7 +212,7 @@ final class ReleasedApplicationsTest {
     assertThat(store.claims().retry("jobs").join()).containsExactly("given-up");
     assertThat(store.claims().add("jobs", List.of("finished", "removed")).join()).isEqualTo(1);
     Map<String, Long> epochs = new ConcurrentHashMap<>();
-    try (Workers unused = store.workers("jobs").start(job -> epochs.put(job.item(), job.epoch()))) {
+    try (Workers _ = store.workers("jobs").start(job -> epochs.put(job.item(), job.epoch()))) {
       await().atMost(TIMEOUT).until(() -> epochs.size() >= 4);
     }
     assertThat(epochs).containsOnlyKeys("given-up", "removed", "revived", "waiting");
@@ -226,7 +226,7 @@ final class ReleasedApplicationsTest {
     }
     assertThat(store.semaphore("imports", 1).tryAcquire()).isEmpty();
     Optional<FencedSemaphore.Permit> last = store.semaphore("exports", 2).tryAcquire();
-    try (FencedSemaphore.Permit unused = last.orElseThrow()) {
+    try (FencedSemaphore.Permit _ = last.orElseThrow()) {
       assertThat(store.semaphore("exports", 2).tryAcquire()).isEmpty();
     }
   }
