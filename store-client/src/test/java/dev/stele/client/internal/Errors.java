@@ -17,13 +17,9 @@ import org.jspecify.annotations.Nullable;
 final class Errors {
   private Errors() {}
 
-  /** Ends a waiting call whose place a retry has taken, in the words of release 1.1.0. */
+  /** Ends a waiting call whose place a retry has taken. */
   static StatusRuntimeException replaced() {
-    StatusRuntimeException unknown = of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN);
-    return unknown
-        .getStatus()
-        .withDescription("a retry with the same session and sequence number has replaced this call")
-        .asRuntimeException(unknown.getTrailers());
+    return of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN, Map.of("cause", "CALL_REPLACED"));
   }
 
   static StatusRuntimeException of(Status.Code code, Reason reason) {

@@ -182,6 +182,18 @@ final class MembersTest {
   }
 
   @Test
+  void aDeletedMemberIsLostAtANodeOfThePreviousRelease() {
+    String message = "no member is bound to lease member/a";
+    cluster.a.answers(
+        ReportMembersResponse.newBuilder()
+            .setHeader(cluster.a.header)
+            .addOutcomes(outcome().setRefused(message))
+            .build());
+    assertThat(cluster.client("a:1").members().report(List.of(aReport())).join())
+        .containsExactly(new ReportOutcome.Lost(message));
+  }
+
+  @Test
   void rejectsResponseWithMissingOutcomes() {
     for (int i = 0; i < 4; i++) {
       cluster.a.answers(ReportMembersResponse.newBuilder().setHeader(cluster.a.header).build());

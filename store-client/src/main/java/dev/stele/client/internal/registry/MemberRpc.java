@@ -18,6 +18,7 @@ import dev.stele.client.internal.codec.BodyCodecs.MemberCodec;
 import dev.stele.client.internal.codec.Requests;
 import dev.stele.client.internal.lease.Grant;
 import dev.stele.client.internal.lease.SendTimes;
+import dev.stele.client.internal.transport.PreviousReleaseErrors;
 import dev.stele.client.internal.transport.Route;
 import dev.stele.client.kind.Member;
 import dev.stele.proto.v1.DeregisterMemberRequest;
@@ -173,7 +174,10 @@ final class MemberRpc {
             new ReportOutcome.Deferred(Duration.ofMillis(outcome.getDeferredMillis()));
         case LOST -> new ReportOutcome.Lost(outcome.getLost());
         case UNKNOWN -> new ReportOutcome.Unknown(outcome.getUnknown());
-        case REFUSED -> new ReportOutcome.Refused(outcome.getRefused());
+        case REFUSED ->
+            PreviousReleaseErrors.isDeletedMember(outcome.getRefused())
+                ? new ReportOutcome.Lost(outcome.getRefused())
+                : new ReportOutcome.Refused(outcome.getRefused());
         case OUTCOME_NOT_SET -> throw new IllegalArgumentException("a report has no outcome");
       };
     }

@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
  * Adds the details that a 1.2.0 node has only in its messages, and without which a call would fail
  * during a rolling upgrade. That release's messages cannot change. Later nodes send the details.
  */
-final class PreviousReleaseErrors {
+public final class PreviousReleaseErrors {
   private static final Pattern EPOCH = Pattern.compile("this is epoch (\\d{1,18}),");
 
   private PreviousReleaseErrors() {}
@@ -35,6 +35,11 @@ final class PreviousReleaseErrors {
       }
       default -> info;
     };
+  }
+
+  /** Whether a refused report is for a deleted member, which later nodes report as lost. */
+  public static boolean isDeletedMember(String refusal) {
+    return refusal.startsWith("no member is bound to lease ");
   }
 
   private static ErrorInfo with(ErrorInfo info, ErrorCause cause) {
