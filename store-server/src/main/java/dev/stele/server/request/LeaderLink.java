@@ -95,7 +95,7 @@ public final class LeaderLink {
       problem =
           Optional.of(
               ("%s %s at %s, which %s. Check that address, firewalls, and both"
-                      + " nodes' cluster secrets and certificates")
+                      + " nodes' cluster secrets and certificates. The leader must run release 1.2.0 or later")
                   .formatted(CANNOT_CALL, node.id(), node.api(), whyNot.get()));
     }
   }

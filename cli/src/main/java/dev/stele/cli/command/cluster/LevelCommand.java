@@ -87,7 +87,9 @@ public final class LevelCommand extends StoreCommand {
       return "no node supports a higher one";
     }
     if (levels.canBeRaised()) {
-      return "every node supports " + levels.next() + ", so a leader of this release raises it";
+      return "every node supports "
+          + levels.next()
+          + ", so a leader of release 2.0 or later raises it";
     }
     return String.format(
         Locale.ROOT,
