@@ -1,33 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.codec;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonInclude.Include;
+import java.io.ByteArrayInputStream;
+import java.io.InputStreamReader;
 import java.time.Month;
 import java.time.Year;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.function.Function;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.exc.StreamReadException;
+import tools.jackson.databind.BeanDescription;
+import tools.jackson.databind.DeserializationConfig;
 import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JavaType;
 import tools.jackson.databind.KeyDeserializer;
 import tools.jackson.databind.MapperFeature;
-import tools.jackson.databind.PropertyNamingStrategy;
 import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.cfg.ConstructorDetector;
 import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.cfg.JsonNodeFeature;
 import tools.jackson.databind.cfg.MapperBuilder;
-import tools.jackson.databind.cfg.MapperConfig;
 import tools.jackson.databind.deser.jdk.StringDeserializer;
 import tools.jackson.databind.deser.std.StdConvertingDeserializer;
-import tools.jackson.databind.introspect.AnnotatedMethod;
+import tools.jackson.databind.introspect.AccessorNamingStrategy;
+import tools.jackson.databind.introspect.ClassIntrospector;
 import tools.jackson.databind.introspect.DefaultAccessorNamingStrategy;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.jsonFormatVisitors.JsonFormatVisitorWrapper;
@@ -42,6 +48,9 @@ import tools.jackson.databind.util.StdConverter;
  * bytes that Jackson 2 stored. Thread-safe.
  */
 final class BodyMapper {
+  static final AccessorNamingStrategy.Provider ACCESSORS =
+      new DefaultAccessorNamingStrategy.Provider().withFirstCharAcceptance(true, true);
+
   private final JsonMapper mapper;
 
   BodyMapper(JsonMapper.Builder builder) {
@@ -50,37 +59,35 @@ final class BodyMapper {
 
   /** The settings that all mappers of a type share. */
   static JsonMapper.Builder builder(TypeTraits traits) {
-    JsonMapper.Builder builder =
-        JsonMapper.builderWithJackson2Defaults()
-            .enable(
-                MapperFeature.DETECT_PARAMETER_NAMES,
-                MapperFeature.FIX_FIELD_NAME_UPPER_CASE_PREFIX,
-                MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
-            .disable(MapperFeature.SORT_CREATOR_PROPERTIES_FIRST)
-            .configure(MapperFeature.ACCEPT_CASE_INSENSITIVE_PROPERTIES, traits.hasAcronyms())
-            .configure(MapperFeature.USE_GETTERS_AS_SETTERS, traits.hasHiddenState())
-            .enable(
-                SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS,
-                SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
-            .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
-            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-            .enable(JsonNodeFeature.USE_BIG_DECIMAL_FOR_FLOATS)
-            .disable(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES)
-            .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
-            .disable(
-                DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE,
-                DateTimeFeature.WRITE_DATES_AS_TIMESTAMPS,
-                DateTimeFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
-            .withConfigOverride(
-                Year.class,
-                year -> year.setFormat(JsonFormat.Value.forShape(JsonFormat.Shape.STRING)))
-            .accessorNaming(
-                new DefaultAccessorNamingStrategy.Provider().withFirstCharAcceptance(true, true))
-            .annotationIntrospector(new DatabindAnnotations())
-            .addModules(MapperBuilder.findModules(traits.loader()))
-            .addModule(scalars());
-    return traits.hasAcronyms() ? builder.propertyNamingStrategy(new LowerCaseAcronyms()) : builder;
+    return JsonMapper.builderWithJackson2Defaults()
+        .enable(
+            MapperFeature.DETECT_PARAMETER_NAMES,
+            MapperFeature.FIX_FIELD_NAME_UPPER_CASE_PREFIX,
+            MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
+        .disable(MapperFeature.SORT_CREATOR_PROPERTIES_FIRST)
+        .configure(MapperFeature.ACCEPT_CASE_INSENSITIVE_PROPERTIES, traits.hasTwoSpellings())
+        .configure(MapperFeature.USE_GETTERS_AS_SETTERS, traits.hasHiddenState())
+        .enable(
+            SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS,
+            SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
+        .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
+        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+        .enable(JsonNodeFeature.USE_BIG_DECIMAL_FOR_FLOATS)
+        .disable(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES)
+        .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
+        .disable(
+            DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE,
+            DateTimeFeature.WRITE_DATES_AS_TIMESTAMPS,
+            DateTimeFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
+        .withConfigOverride(
+            Year.class, year -> year.setFormat(JsonFormat.Value.forShape(JsonFormat.Shape.STRING)))
+        .accessorNaming(ACCESSORS)
+        .constructorDetector(
+            ConstructorDetector.DEFAULT.withAllowImplicitWithDefaultConstructor(false))
+        .annotationIntrospector(new DatabindAnnotations())
+        .addModules(MapperBuilder.findModules(traits.loader()))
+        .addModule(scalars());
   }
 
   /** Null values of maps are data, and stay. */
@@ -114,7 +121,18 @@ final class BodyMapper {
   }
 
   <T> T read(byte[] bytes, Class<T> type) {
-    return mapper.readValue(bytes, type);
+    try {
+      return mapper.readValue(bytes, type);
+    } catch (StreamReadException e) {
+      // Jackson 3.0's parser of bytes rejects an escaped emoji in a name; its parser of text does
+      // not.
+      try {
+        return mapper.readValue(
+            new InputStreamReader(new ByteArrayInputStream(bytes), UTF_8.newDecoder()), type);
+      } catch (RuntimeException _) {
+        throw e;
+      }
+    }
   }
 
   /** Jackson reveals its serializers only to a visitor. */
@@ -122,6 +140,12 @@ final class BodyMapper {
     JsonFormatVisitorWrapper visitor = new JsonFormatVisitorWrapper.Base();
     mapper.acceptJsonFormatVisitor(String.class, visitor);
     return visitor.getContext();
+  }
+
+  BeanDescription describeForReading(JavaType type) {
+    DeserializationConfig config = mapper.deserializationConfig();
+    ClassIntrospector classes = config.classIntrospectorInstance().forOperation(config);
+    return classes.introspectForDeserialization(type, classes.introspectClassAnnotations(type));
   }
 
   private static SimpleModule scalars() {
@@ -160,21 +184,6 @@ final class BodyMapper {
     @Override
     public Locale deserializeKey(String key, DeserializationContext context) {
       return JsonScalars.locale(key);
-    }
-  }
-
-  /** Writes the property of {@code getURL()} as "url". Reading ignores the case. */
-  private static final class LowerCaseAcronyms extends PropertyNamingStrategy {
-    private static final long serialVersionUID = 1L;
-    private static final Pattern GETTER = Pattern.compile("(?:get|is)(\\p{Lu}{2,})(.*)");
-
-    @Override
-    public String nameForGetterMethod(MapperConfig<?> config, AnnotatedMethod getter, String name) {
-      Matcher parts = GETTER.matcher(getter.getName());
-      // A record's component isOK keeps its prefix.
-      return parts.matches() && !name.equals(getter.getName())
-          ? parts.group(1).toLowerCase(Locale.ROOT) + parts.group(2)
-          : name;
     }
   }
 }

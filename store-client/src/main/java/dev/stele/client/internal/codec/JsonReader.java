@@ -26,16 +26,18 @@ final class JsonReader<T> {
    * @param strict omits nulls, and reads no decimal into an integer
    */
   record Mappers(BodyMapper strict, BodyMapper plain) {
-    static Mappers of(TypeTraits traits, boolean fillsGetters) {
+    static Mappers of(TypeTraits traits, PropertyNames names, boolean fillsGetters) {
       return new Mappers(
           new BodyMapper(
-              BodyMapper.omittingNulls(builder(traits, fillsGetters))
+              BodyMapper.omittingNulls(builder(traits, names, fillsGetters))
                   .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)),
-          new BodyMapper(builder(traits, fillsGetters)));
+          new BodyMapper(builder(traits, names, fillsGetters)));
     }
 
-    private static JsonMapper.Builder builder(TypeTraits traits, boolean fillsGetters) {
+    private static JsonMapper.Builder builder(
+        TypeTraits traits, PropertyNames names, boolean fillsGetters) {
       return BodyMapper.builder(traits)
+          .addModule(names.checkOnRead())
           .configure(MapperFeature.USE_GETTERS_AS_SETTERS, fillsGetters);
     }
   }
@@ -95,7 +97,7 @@ final class JsonReader<T> {
       return mappers.strict().read(bytes, type);
     } catch (RuntimeException e) {
       // Jackson rejects 2.0 like 1.5, although an integer can hold it.
-      T unused =
+      var _ =
           mappers
               .strict()
               .read(plain.write(JsonScalars.withIntegers(plain.read(bytes, Object.class))), type);

@@ -15,12 +15,15 @@ final class LosslessJson<T> {
   private final JsonReader<T> reader;
 
   LosslessJson(Class<T> type, TypeTraits traits) {
-    Mappers direct = Mappers.of(traits, false);
+    PropertyNames names = new PropertyNames(traits);
+    names.checkAll(type);
+    Mappers direct = Mappers.of(traits, names, false);
     this.type = type;
     this.strict = direct.strict();
     this.plain = direct.plain();
     this.reader =
-        new JsonReader<>(type, direct, traits.hasHiddenState() ? Mappers.of(traits, true) : null);
+        new JsonReader<>(
+            type, direct, traits.hasHiddenState() ? Mappers.of(traits, names, true) : null);
   }
 
   BodyMapper plain() {
@@ -57,7 +60,7 @@ final class LosslessJson<T> {
       return null;
     }
     // The original's getters have run, and may have filled caches.
-    byte[] unused = plain.write(copy);
+    var _ = plain.write(copy);
     String path = trip.difference(type.getSimpleName(), body, copy);
     return path == null
         ? null

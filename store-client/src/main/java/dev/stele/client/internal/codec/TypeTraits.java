@@ -11,8 +11,10 @@ import java.lang.reflect.Type;
 import java.lang.reflect.WildcardType;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,12 +24,14 @@ final class TypeTraits {
   private static final String DATABIND = "tools.jackson.databind.";
   private static final String OLD_DATABIND = "com.fasterxml.jackson.databind.";
   private static final Pattern ACRONYM = Pattern.compile("(get|is|set)\\p{Lu}{2}.*");
+  private static final Pattern ACCESSOR = Pattern.compile("(?:get|is|set)(.)(.*)");
+  private static final Pattern EARLY_CAPITAL = Pattern.compile(".?\\P{Ll}");
 
   private final Set<Type> seen = new HashSet<>();
   private final Set<String> annotations = new HashSet<>();
   private final Class<?> root;
   private boolean databindAnnotations;
-  private boolean acronyms;
+  private boolean twoSpellings;
   private boolean hiddenState;
 
   TypeTraits(Class<?> root) {
@@ -52,9 +56,9 @@ final class TypeTraits {
     return databindAnnotations;
   }
 
-  /** Jackson 2 names the property of {@code getURL()} "url", and Jackson 3 "URL". */
-  boolean hasAcronyms() {
-    return acronyms;
+  /** Whether stored names may differ in case, as "url" of Jackson 2 and "URL" of Jackson 3 do. */
+  boolean hasTwoSpellings() {
+    return twoSpellings;
   }
 
   /**
@@ -63,6 +67,18 @@ final class TypeTraits {
    */
   boolean hasHiddenState() {
     return hiddenState;
+  }
+
+  /** Jackson 3 names the property of {@code getRegion()} after a field {@code Region}. */
+  private static boolean renamesGetter(Field field) {
+    String name = field.getName();
+    return isState(field)
+        && EARLY_CAPITAL.matcher(name).lookingAt()
+        && Stream.of(field.getDeclaringClass().getMethods())
+            .map(method -> ACCESSOR.matcher(method.getName()))
+            .filter(Matcher::matches)
+            .map(parts -> parts.group(1).toLowerCase(Locale.ROOT) + parts.group(2))
+            .anyMatch(property -> property.equalsIgnoreCase(name) && !property.equals(name));
   }
 
   private static boolean isHidden(Field field) {
@@ -154,6 +170,7 @@ final class TypeTraits {
     }
     for (Field field : type.getDeclaredFields()) {
       hiddenState |= isHidden(field);
+      twoSpellings |= renamesGetter(field);
       if (isState(field) && !RoundTrip.isIgnored(field)) {
         visitAnnotations(field);
         visit(field.getGenericType());
@@ -161,7 +178,7 @@ final class TypeTraits {
     }
     for (Method method : type.getDeclaredMethods()) {
       visitAnnotations(method);
-      acronyms |= ACRONYM.matcher(method.getName()).matches();
+      twoSpellings |= ACRONYM.matcher(method.getName()).matches();
     }
   }
 

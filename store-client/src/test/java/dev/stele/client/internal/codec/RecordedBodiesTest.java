@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonFormat.Shape;
+import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
@@ -63,6 +64,7 @@ final class RecordedBodiesTest {
     private String baseUrl = "";
     private int xPos;
 
+    @JsonProperty("url")
     public String getURL() {
       return baseUrl;
     }
@@ -71,6 +73,7 @@ final class RecordedBodiesTest {
       baseUrl = url;
     }
 
+    @JsonProperty("xpos")
     public int getXPos() {
       return xPos;
     }
