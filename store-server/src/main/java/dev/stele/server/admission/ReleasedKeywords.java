@@ -59,7 +59,7 @@ final class ReleasedKeywords {
             .keyword(new Replaced("enum", OneOfValues::new))
             .keyword(new Replaced("multipleOf", MultipleOf::new))
             .keyword(new Replaced("uniqueItems", UniqueItems::new));
-    ReleasedFormats.ALL.forEach(dialect::format);
+    ReleasedFormats.ALL.forEach(each -> dialect.format(each));
     for (Keyword library : BOUNDS) {
       dialect.keyword(
           new Replaced(
