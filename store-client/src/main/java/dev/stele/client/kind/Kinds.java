@@ -64,6 +64,8 @@ public final class Kinds {
    * com.fasterxml.jackson.databind}, such as {@code @JsonNaming}, is refused: import them from
    * {@code tools.jackson.databind}. So is a class with a property that the two versions name
    * differently, such as {@code getURL()}: add {@code @JsonProperty} to the getter and its field.
+   * If the two versions could construct a class differently, add {@code @JsonCreator} to one
+   * constructor.
    *
    * <p><b>Each value is read back before it is written.</b> Unless the copy is equal, by {@code
    * equals} or field by field, the write throws an {@code IllegalArgumentException} that names the
@@ -97,8 +99,9 @@ public final class Kinds {
    * <p><b>Properties and map keys are sorted.</b> Use lists or sorted sets: Stele compares bodies
    * byte by byte to skip redundant writes.
    *
-   * @throws IllegalStateException if the type needs Jackson 2 or has an ambiguous property name, or
-   *     the application's version of {@code jackson-annotations} is too old for Jackson 3
+   * @throws IllegalStateException if the type needs Jackson 2 or has an ambiguous property name or
+   *     constructor, or the application's version of {@code jackson-annotations} is too old for
+   *     Jackson 3
    */
   public static <T> FactKind<T> json(String name, Class<T> type) {
     return new FactKind<>(name, JacksonCodecs.of(name, type));

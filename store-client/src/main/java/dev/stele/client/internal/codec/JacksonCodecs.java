@@ -16,8 +16,8 @@ public final class JacksonCodecs {
   /**
    * Returns the codec of {@code type}.
    *
-   * @throws IllegalStateException if the type needs Jackson 2 or has an ambiguous property name, or
-   *     Jackson 3 cannot be loaded
+   * @throws IllegalStateException if the type needs Jackson 2 or has an ambiguous property name or
+   *     constructor, or Jackson 3 cannot be loaded
    */
   public static <T> BodyCodec<T> of(String kind, Class<T> type) {
     TypeTraits traits = new TypeTraits(type);

@@ -1,14 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.codec;
 
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonIncludeProperties;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSubTypes;
 import java.lang.reflect.Member;
+import java.lang.reflect.Type;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -19,25 +28,58 @@ import tools.jackson.databind.JavaType;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.annotation.JsonSerialize;
+import tools.jackson.databind.cfg.ConstructorDetector;
 import tools.jackson.databind.cfg.MapperConfig;
 import tools.jackson.databind.deser.BeanDeserializerBuilder;
 import tools.jackson.databind.deser.ValueDeserializerModifier;
 import tools.jackson.databind.introspect.AccessorNamingStrategy;
+import tools.jackson.databind.introspect.Annotated;
 import tools.jackson.databind.introspect.AnnotatedClass;
 import tools.jackson.databind.introspect.AnnotatedField;
+import tools.jackson.databind.introspect.AnnotatedMember;
 import tools.jackson.databind.introspect.AnnotatedMethod;
 import tools.jackson.databind.module.SimpleModule;
 import tools.jackson.databind.ser.bean.BeanSerializerBase;
+import tools.jackson.databind.util.IgnorePropertiesUtil;
 
 /**
  * Refuses a class whose properties Jackson 2 and Jackson 3 name differently, such as "etag" and
- * "eTag". Stored schemas require either name, and nothing here shows which. Thread-safe.
+ * "eTag". Stored schemas require either name, and nothing here shows which. Each class also passes
+ * {@link Constructors#check}. Thread-safe.
  */
 final class PropertyNames {
   private final BodyMapper jackson2;
   private final BodyMapper jackson3;
+  private final BodyMapper implicitConstructors;
+  private final Set<JavaType> accepted = ConcurrentHashMap.newKeySet();
+
+  /** A type, with the annotations by which a class or a property changes the type's JSON. */
+  private record Use(
+      JavaType type,
+      @Nullable JsonIgnoreProperties ignored,
+      @Nullable JsonIncludeProperties included,
+      @Nullable JsonSubTypes subtypes) {
+    static Use of(JavaType type, @Nullable Annotated place) {
+      return place == null
+          ? new Use(type, null, null, null)
+          : new Use(
+              type,
+              place.getAnnotation(JsonIgnoreProperties.class),
+              place.getAnnotation(JsonIncludeProperties.class),
+              place.getAnnotation(JsonSubTypes.class));
+    }
+
+    boolean omits(String name) {
+      return IgnorePropertiesUtil.shouldIgnore(
+          name,
+          JsonIgnoreProperties.Value.from(ignored).findIgnoredForSerialization(),
+          JsonIncludeProperties.Value.from(included).getIncluded());
+    }
+  }
 
   PropertyNames(TypeTraits traits) {
+    implicitConstructors =
+        new BodyMapper(BodyMapper.builder(traits).constructorDetector(ConstructorDetector.DEFAULT));
     jackson3 = new BodyMapper(BodyMapper.builder(traits));
     jackson2 =
         new BodyMapper(
@@ -47,34 +89,48 @@ final class PropertyNames {
   }
 
   /** Checks a class, its declared subtypes, and the types of their properties. */
-  void checkAll(Class<?> root) {
+  void checkAll(Type root) {
     SerializationContext context = jackson3.serializers();
-    checkAll(context.constructType(root), context, new HashSet<>());
+    Set<Use> seen = new HashSet<>();
+    checkAll(context.constructType(root), null, context, seen);
+    seen.forEach(use -> accepted.add(use.type()));
   }
 
-  private void checkAll(JavaType type, SerializationContext context, Set<JavaType> seen) {
-    if (!seen.add(type)) {
+  private void checkAll(
+      JavaType type,
+      @Nullable AnnotatedMember holder,
+      SerializationContext context,
+      Set<Use> seen) {
+    if (type.isEnumType()) {
+      checkNumbers(context.introspectClassAnnotations(type), holder);
+    }
+    Use use = Use.of(type, holder);
+    if (!seen.add(use)) {
       return;
     }
     if (type.getContentType() != null) {
-      checkAll(type.getContentType(), context, seen);
+      checkAll(type.getContentType(), holder, context, seen);
     }
     BeanSerializerBase bean = beanSerializer(type, context);
     if (bean != null) {
-      check(type);
+      if (type.isConcrete()) {
+        checkNames(use);
+        Constructors.check(
+            jackson3.describeForReading(type), implicitConstructors.describeForReading(type));
+      }
       bean.properties()
           .forEachRemaining(property -> {
             if (property.getAnnotation(JsonSerialize.class) == null) {
-              checkAll(property.getType(), context, seen);
+              checkAll(property.getType(), property.getMember(), context, seen);
             }
           });
     }
     context
         .getConfig()
         .getSubtypeResolver()
-        .collectAndResolveSubtypesByClass(
-            context.getConfig(), context.introspectClassAnnotations(type))
-        .forEach(subtype -> checkAll(context.constructType(subtype.getType()), context, seen));
+        .collectAndResolveSubtypesByClass(context.getConfig(), holder, type)
+        .forEach(
+            subtype -> checkAll(context.constructType(subtype.getType()), holder, context, seen));
   }
 
   /** Checks the subtypes that only a body names. Every write is read back, and so is checked. */
@@ -89,8 +145,8 @@ final class PropertyNames {
                   DeserializationConfig config,
                   BeanDescription.Supplier bean,
                   BeanDeserializerBuilder builder) {
-                if (beanSerializer(bean.getType(), jackson3.serializers()) != null) {
-                  check(bean.getType());
+                if (!accepted.contains(bean.getType())) {
+                  checkAll(bean.getType());
                 }
                 return builder;
               }
@@ -108,12 +164,39 @@ final class PropertyNames {
     }
   }
 
-  private void check(JavaType type) {
-    if (!type.isConcrete()) {
+  /** Jackson 2 writes an ordinal, which Jackson 3.2 reads as the constant that has it as a name. */
+  private static void checkNumbers(AnnotatedClass type, @Nullable AnnotatedMember holder) {
+    boolean numeric =
+        Stream.<Annotated>concat(Stream.of(type), Stream.ofNullable(holder))
+            .map(place -> JsonFormat.Value.from(place.getAnnotation(JsonFormat.class)).getShape())
+            .anyMatch(shape -> shape.isNumeric() || shape == JsonFormat.Shape.ARRAY);
+    if (!numeric) {
       return;
     }
-    Map<Member, String> old = written(jackson2, type);
-    Map<Member, String> current = written(jackson3, type);
+    List<String> constants =
+        Stream.of(type.getRawType().getEnumConstants()).map(it -> ((Enum<?>) it).name()).toList();
+    for (AnnotatedField field : type.fields()) {
+      JsonProperty name = field.getAnnotation(JsonProperty.class);
+      if (name != null
+          && IntStream.range(0, constants.size())
+              .filter(ordinal -> !constants.get(ordinal).equals(field.getName()))
+              .anyMatch(ordinal -> name.value().equals(Integer.toString(ordinal)))) {
+        throw new IllegalStateException(
+            type.getName()
+                + " has an ambiguous number: "
+                + name.value()
+                + " is the name of "
+                + field.getName()
+                + " and the ordinal of another constant. Remove @JsonProperty from the constants."
+                + " Unless your stored facts hold ordinals, return the numbers from a @JsonValue method");
+      }
+    }
+  }
+
+  private void checkNames(Use use) {
+    JavaType type = use.type();
+    Map<Member, String> old = written(jackson2, use);
+    Map<Member, String> current = written(jackson3, use);
     Set<String> problems = new TreeSet<>();
     Stream.concat(unmatched(old, current), unmatched(current, old))
         .forEach(it ->
@@ -136,8 +219,9 @@ final class PropertyNames {
               + " has an ambiguous property name: "
               + String.join("; ", problems)
               + ". Add @JsonProperty with the name that your stored facts have to both the getter"
-              + " and its field, or @JsonIgnore if they lack the property. For a new kind, choose"
-              + " either name");
+              + " and its field, or @JsonIgnore if they lack the property. If they have both"
+              + " names, give Jackson 3's name to the getter and its setter, and the other name to"
+              + " the field. For a new kind, choose either name");
     }
   }
 
@@ -149,10 +233,13 @@ final class PropertyNames {
     return name == null ? "absent" : '"' + name + '"';
   }
 
-  private static Map<Member, String> written(BodyMapper mapper, JavaType type) {
+  private static Map<Member, String> written(BodyMapper mapper, Use use) {
+    BeanDescription bean = mapper.serializers().introspectBeanDescription(use.type());
+    Use declared = Use.of(use.type(), bean.getClassInfo());
     Map<Member, String> names = new HashMap<>();
-    mapper.serializers().introspectBeanDescription(type).findProperties().stream()
+    bean.findProperties().stream()
         .filter(property -> property.getAccessor() != null)
+        .filter(property -> !use.omits(property.getName()) && !declared.omits(property.getName()))
         .forEach(property -> names.put(property.getAccessor().getMember(), property.getName()));
     return names;
   }

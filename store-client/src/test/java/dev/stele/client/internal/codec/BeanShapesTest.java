@@ -7,6 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonIncludeProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
@@ -14,16 +17,19 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.Kinds;
 import java.lang.annotation.Annotation;
+import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.introspect.Annotated;
 import tools.jackson.databind.introspect.VirtualAnnotatedMember;
 import tools.jackson.databind.json.JsonMapper;
@@ -66,6 +72,90 @@ final class BeanShapesTest {
     @JsonProperty("name")
     public String getLabel() {
       return text;
+    }
+  }
+
+  static class Cents {
+    BigDecimal price;
+
+    Cents() {}
+
+    public Cents(long price) {
+      this.price = BigDecimal.valueOf(price, 2);
+    }
+
+    public long getPrice() {
+      return price.movePointRight(2).longValueExact();
+    }
+  }
+
+  static final class CreatedCents extends Cents {
+    CreatedCents() {}
+
+    @JsonCreator
+    public CreatedCents(long price) {
+      super(price);
+    }
+  }
+
+  static class Hosts {
+    public final List<String> hosts;
+
+    Hosts() {
+      this(List.of());
+    }
+
+    public Hosts(List<String> hosts) {
+      this.hosts = hosts.stream().sorted().toList();
+    }
+  }
+
+  static final class FilledHosts extends Hosts {
+    @JsonCreator
+    FilledHosts() {}
+
+    public FilledHosts(List<String> hosts) {
+      super(hosts);
+    }
+  }
+
+  static final class Indexed {
+    public List<String> hosts;
+    transient Set<String> index;
+
+    Indexed() {}
+
+    public Indexed(List<String> hosts) {
+      this.hosts = hosts;
+      index = Set.copyOf(hosts);
+    }
+  }
+
+  static final class Switch {
+    private String name;
+    private boolean isOn;
+
+    Switch() {}
+
+    public Switch(String name, boolean isOn) {
+      this.name = name;
+      this.isOn = isOn;
+    }
+
+    public String getName() {
+      return name;
+    }
+
+    public void setName(String name) {
+      this.name = name;
+    }
+
+    public boolean isOn() {
+      return isOn;
+    }
+
+    public void setOn(boolean on) {
+      isOn = on;
     }
   }
 
@@ -162,6 +252,68 @@ final class BeanShapesTest {
     }
   }
 
+  record Twice(String id) {
+    public String getID() {
+      return id;
+    }
+  }
+
+  record NamedTwice(@JsonProperty("id") String id) {
+    @JsonProperty("ID")
+    public String getID() {
+      return id;
+    }
+  }
+
+  static final class SiteNamedTwice {
+    @JsonProperty("url")
+    private String url;
+
+    @JsonProperty("URL")
+    public String getURL() {
+      return url;
+    }
+
+    @JsonProperty("URL")
+    public void setURL(String url) {
+      this.url = url;
+    }
+  }
+
+  record Holder(
+      @JsonTypeInfo(use = JsonTypeInfo.Id.NAME) @JsonSubTypes(@JsonSubTypes.Type(Tag.class))
+          List<Object> parts) {}
+
+  @JsonIgnoreProperties({"url", "URL"})
+  record Ignoring(String id) {
+    public String getURL() {
+      return "/" + id;
+    }
+  }
+
+  @JsonIncludeProperties("id")
+  record Including(String id) {
+    public String getURL() {
+      return "/" + id;
+    }
+  }
+
+  record Excluded(
+      Ignoring a, Including b, @JsonIgnoreProperties({"url", "URL"}) List<Site> sites) {}
+
+  record ExcludedOnce(@JsonIgnoreProperties({"url", "URL"}) Site a, Site b) {}
+
+  record HalfExcluded(@JsonIgnoreProperties("url") Site site) {}
+
+  enum Level {
+    @JsonProperty("1")
+    LOW,
+    @JsonProperty("2")
+    HIGH
+  }
+
+  record Levels(Level text, @JsonFormat(shape = JsonFormat.Shape.NUMBER) List<Level> numbers) {}
+
   record Nested(Map<String, List<Optional<Listed>>> parts) {}
 
   record Components(String URL, String eTag, boolean isOK, Link link) {}
@@ -177,6 +329,21 @@ final class BeanShapesTest {
     assertThat(rewrite(Job.class, "{'owner':'a'}")).isEqualTo("{'owner':'a','retries':3}");
     assertThat(rewrite(Job.class, "{'retries':1}")).isEqualTo("{'retries':1}");
     assertThat(rewrite(Timeout.class, "{'millis':5}")).isEqualTo("{'millis':5}");
+    assertThat(rewrite(Switch.class, "{'name':'a','on':true}")).isEqualTo("{'name':'a','on':true}");
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {Cents.class, Hosts.class, Indexed.class})
+  void anAmbiguousConstructorIsRefused(Class<?> type) {
+    assertThatIllegalStateException()
+        .isThrownBy(() -> Kinds.json("k", type))
+        .withMessageContainingAll("ambiguous constructor", "Add @JsonCreator");
+  }
+
+  @Test
+  void eitherConstructorCanBeTheCreator() {
+    assertThat(rewrite(CreatedCents.class, "{'price':1999}")).isEqualTo("{'price':1999}");
+    assertThat(rewrite(FilledHosts.class, "{'hosts':['b','a']}")).isEqualTo("{'hosts':['b','a']}");
   }
 
   @Test
@@ -205,6 +372,10 @@ final class BeanShapesTest {
         Arguments.of(Site.class, "getURL is \"url\" in Jackson 2 and \"URL\" in Jackson 3"),
         Arguments.of(Tag.class, tag),
         Arguments.of(Nested.class, tag),
+        Arguments.of(Holder.class, tag),
+        Arguments.of(Twice.class, "If they have both names"),
+        Arguments.of(ExcludedOnce.class, "getURL is \"url\" in Jackson 2"),
+        Arguments.of(HalfExcluded.class, "getURL is absent in Jackson 2"),
         Arguments.of(HalfNamedTag.class, "getETag is \"etag\" in Jackson 2 and \"ETag\" in"),
         Arguments.of(HalfNamedSite.class, "only Jackson 2 finds the field of getURL"));
   }
@@ -239,6 +410,28 @@ final class BeanShapesTest {
             .isEqualTo("{'" + names.getFirst() + "':'a'}");
       }
     });
+  }
+
+  @Test
+  void theAdvisedEditKeepsBothStoredNames() {
+    String id = "{'ID':'a','id':'a'}";
+    assertThat(rewrite(NamedTwice.class, id)).isEqualTo(id);
+    String url = "{'URL':'a','url':'a'}";
+    assertThat(rewrite(SiteNamedTwice.class, url)).isEqualTo(url);
+  }
+
+  @Test
+  void anExcludedGetterIsNotAmbiguous() {
+    String body = "{'a':{'id':'a'},'b':{'id':'b'},'sites':[{}]}";
+    assertThat(rewrite(Excluded.class, body)).isEqualTo(body);
+  }
+
+  @Test
+  void anEnumIsRefusedIfItsNumbersCouldBeNamesOrOrdinals() {
+    assertThat(rewrite(Level.class, "'1'")).isEqualTo("'1'");
+    assertThatIllegalStateException()
+        .isThrownBy(() -> Kinds.json("k", Levels.class))
+        .withMessageContainingAll("1 is the name of LOW", "@JsonValue");
   }
 
   @Test
