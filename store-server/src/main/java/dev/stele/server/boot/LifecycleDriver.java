@@ -81,6 +81,7 @@ final class LifecycleDriver implements Lifecycle {
   private List<NodeAddress> knownNodes;
   private Duration surveyPause = Duration.ZERO;
   private String lastObjection = "";
+  private List<String> loggedFounders = List.of();
   private @Nullable Damage unsaved;
   private @Nullable StartException failure;
 
@@ -326,6 +327,12 @@ final class LifecycleDriver implements Lifecycle {
   }
 
   private void logProgress(State state) {
+    List<String> awaited = state.awaitedFounders();
+    if (!awaited.isEmpty() && !awaited.equals(loggedFounders)) {
+      // Not a warning yet, because the nodes of every new cluster start one after another.
+      LOG.atInfo().addKeyValue("node", config.node().id()).log(state.obstacle().orElseThrow());
+    }
+    loggedFounders = awaited;
     boolean waits =
         state instanceof State.Rejoining
             || (state instanceof State.Surveying

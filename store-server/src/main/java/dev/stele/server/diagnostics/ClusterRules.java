@@ -108,7 +108,11 @@ final class ClusterRules {
                 status.getHealthy()
                     || status.getRole() == NodeStatus.Role.LEADER
                     || status.getDetail().contains(LeaderLink.CANNOT_CALL));
-    if (!hasLeader) {
+    boolean awaitsFounders =
+        !hasLeader && !isFormed() && nodes.stream().anyMatch(Inspection::awaitsFounders);
+    if (awaitsFounders) {
+      nodes.stream().filter(Inspection::awaitsFounders).forEach(this::awaitedFounders);
+    } else if (!hasLeader) {
       quorum(voters);
     }
     for (Inspection node : nodes) {
@@ -118,7 +122,7 @@ final class ClusterRules {
                   alarm -> List.of("CORRUPT", "DISPUTED", "STALLED").contains(alarm.getName()));
       if (EXPIRED.matcher(node.status().getDetail()).find()) {
         found.at(node, Problem.CERTIFICATE_EXPIRED, node.status().getDetail());
-      } else if (!node.status().getHealthy() && !explained) {
+      } else if (!node.status().getHealthy() && !explained && !awaitsFounders) {
         found.at(
             node, hasLeader ? Problem.NOT_READY : Problem.NO_LEADER, node.status().getDetail());
       }
@@ -133,12 +137,23 @@ final class ClusterRules {
     }
   }
 
+  /** Whether an election has begun at any inspected node. */
+  private boolean isFormed() {
+    return nodes.stream()
+        .anyMatch(node -> node.status().getApplied() > 0 || node.status().getTerm() > 0);
+  }
+
+  private void awaitedFounders(Inspection node) {
+    found.add(
+        Problem.AWAITING_FOUNDERS,
+        node.id() + ": " + node.status().getDetail(),
+        node.response().getAwaitedFoundersList().toArray(String[]::new));
+  }
+
   private void quorum(List<ClusterNode> voters) {
     int quorum = voters.size() / 2 + 1;
     // The founders of a new cluster that refuse each other have the same alarm.
-    boolean isFormed =
-        nodes.stream()
-            .anyMatch(node -> node.status().getApplied() > 0 || node.status().getTerm() > 0);
+    boolean isFormed = isFormed();
     List<String> lost =
         voters.stream()
             .map(ClusterNode::getId)

@@ -49,6 +49,7 @@ public final class Doctor {
   /** Whether an election or a short pause can cause the finding. */
   public static boolean mayBeTransient(Finding finding) {
     return Stream.of(
+            Problem.AWAITING_FOUNDERS,
             Problem.NO_LEADER,
             Problem.NODE_DOWN,
             Problem.LINK_DOWN,

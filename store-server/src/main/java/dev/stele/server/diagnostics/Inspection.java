@@ -35,6 +35,11 @@ public record Inspection(InspectResponse response, long askedMillis, long answer
         && status().getAlarmsList().stream().anyMatch(alarm -> alarm.getName().equals("REJOINING"));
   }
 
+  /** Whether this node has no data, and waits for other nodes before it forms a cluster. */
+  boolean awaitsFounders() {
+    return response.getAwaitedFoundersCount() > 0;
+  }
+
   /** A reading without a label; 0 if the node has none. */
   long value(Measure measure) {
     return byLabel(measure).getOrDefault("", 0L);

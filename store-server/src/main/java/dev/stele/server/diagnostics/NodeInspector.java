@@ -104,6 +104,7 @@ final class NodeInspector {
             .setStatus(statuses.own().getStatus())
             .addAllUnreachable(unreachable)
             .addAllRelays(relays)
+            .addAllAwaitedFounders(context.lifecycle().state().awaitedFounders())
             .setFeatureLevel(context.store().meta().featureLevel());
     context.lifecycle().state().damage().ifPresent(it -> response.setDamageCode(it.kind().code()));
     List<NodeAddress> learners = context.membership().members().learners();

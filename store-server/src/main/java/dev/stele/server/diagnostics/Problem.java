@@ -32,6 +32,11 @@ enum Problem {
       "The disk or the apply thread hangs on %s",
       "Check the node's volume and the kernel log. The node recovers by itself once its disk responds.",
       "troubleshoot.md#stalled-node"),
+  AWAITING_FOUNDERS(
+      CRITICAL,
+      "No cluster has formed, because the nodes without data wait for %s",
+      "Start all nodes in cluster.nodes, and correct any address, secret or certificate that the evidence names. If the cluster has run before, mount the volumes of the waiting nodes and restart them.",
+      "troubleshoot.md#a-new-cluster-does-not-form"),
   NO_LEADER(
       CRITICAL,
       "No responding node has a leader",

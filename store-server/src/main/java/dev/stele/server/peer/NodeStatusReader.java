@@ -199,6 +199,7 @@ public final class NodeStatusReader implements PeerStateHashes {
   private String emptyLog(Leadership.Standing standing) {
     Membership membership = context.membership();
     return standing.leader().isEmpty()
+            && context.lifecycle().state().usesRaft()
             && !membership.isNewcomer()
             && membership.members().index() < 0
         ? ", and its log is empty, so its vote does not count once the cluster has data. Start a"

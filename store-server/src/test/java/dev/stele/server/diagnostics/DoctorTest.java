@@ -277,6 +277,23 @@ final class DoctorTest {
   }
 
   @Test
+  void foundersThatWaitAreNoLostQuorum() {
+    nodes.remove(2);
+    for (int node = 0; node < 2; node++) {
+      nodes.get(node).clearHeader().addAwaitedFounders("n2");
+      nodes.get(node).getStatusBuilder().setHealthy(false).setRole(NodeStatus.Role.FOLLOWER);
+      cut(node, "n2");
+    }
+    assertThat(rules()).containsExactly("awaiting-founders[n2]", "node-down[n2]");
+    assertThat(findings().toString()).doesNotContain("quorum", "disaster");
+
+    nodes.get(0).clearAwaitedFounders().getStatusBuilder().setTerm(1);
+    assertThat(rules())
+        .as("n1 has lost its data, and cannot reach the cluster")
+        .containsExactly("no-leader[n0, n1]", "node-down[n2]");
+  }
+
+  @Test
   void aStoppedNodeThatCompletesTheQuorumComesBeforeRecovery() {
     nodes.get(0).getStatusBuilder().setTerm(1);
     loseData(1);

@@ -2,6 +2,7 @@
 package dev.stele.server.lifecycle;
 
 import dev.stele.server.port.Alarm;
+import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.stream.Collectors;
@@ -40,6 +41,11 @@ public sealed interface State {
   /** Whether the node has no data, and the leader has confirmed that the node is not a member. */
   default boolean isNonMember() {
     return false;
+  }
+
+  /** The peers whose answer a node without data needs before it may form a cluster, by id. */
+  default List<String> awaitedFounders() {
+    return List.of();
   }
 
   default Optional<Damage> damage() {
@@ -84,6 +90,11 @@ public sealed interface State {
     }
 
     @Override
+    public List<String> awaitedFounders() {
+      return joins || witness != null ? List.of() : List.copyOf(missing.keySet());
+    }
+
+    @Override
     public Optional<String> obstacle() {
       String peers =
           missing.entrySet().stream()
@@ -107,19 +118,29 @@ public sealed interface State {
         return "waits for a leader to add or repair it, because cluster.join is true. To replace a"
             + " member at a new address, it needs a running member in cluster.nodes";
       }
-      return isRefused()
-          ? "founds no cluster while a peer that may have one refuses it"
-          : "needs more of its peers to found a cluster or to find one";
+      if (isRefused()) {
+        return "founds no cluster while a peer that may have one refuses it";
+      }
+      return missing.isEmpty()
+          ? "needs more of its peers to found a cluster or to find one"
+          : "waits for "
+              + String.join(", ", awaitedFounders())
+              + " before it forms a cluster, because a node that does not respond may have an"
+              + " existing cluster's data";
     }
 
     private String advice() {
       if (witness != null) {
         return ". If a quorum is lost, see docs/operations/disaster-recovery.md";
       }
-      return isRefused()
-          ? ". Correct the cluster's name, secret or certificates, or add this node to that peer's"
-              + " cluster (docs/operations/change-the-cluster.md#a-node-has-lost-its-data)"
-          : "";
+      if (isRefused()) {
+        return ". Correct the cluster's name, secret or certificates, or add this node to that peer's"
+            + " cluster (docs/operations/change-the-cluster.md#a-node-has-lost-its-data)";
+      }
+      return awaitedFounders().isEmpty()
+          ? ""
+          : ". Start all nodes, or correct their addresses in cluster.nodes"
+              + " (docs/operations/troubleshoot.md#a-new-cluster-does-not-form)";
     }
 
     private static String describe(SurveyAnswer answer) {

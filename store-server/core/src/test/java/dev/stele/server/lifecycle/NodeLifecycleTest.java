@@ -75,6 +75,19 @@ final class NodeLifecycleTest {
   }
 
   @Test
+  void foundersThatNeedEachOtherNameTheSilentOnes() {
+    settings = new LifecycleSettings(3, false, true, true, true, true);
+    load(Belonging.UNDECIDED);
+    assertThat(survey(0, SILENT, SILENT).awaitedFounders()).containsExactly("n1", "n2");
+
+    survey(GRACE, EMPTY, SILENT);
+    assertThat(survey(GRACE, EMPTY, SILENT).obstacle().orElseThrow())
+        .contains("waits for n2 before", "Start all nodes");
+
+    assertThat(survey(0, ADMITS, SILENT).awaitedFounders()).as("the cluster exists").isEmpty();
+  }
+
+  @Test
   void nodesThatWaitToJoinMakeNoMajority() {
     load(Belonging.UNDECIDED);
     SurveyAnswer joins = new SurveyAnswer.Empty(true);
