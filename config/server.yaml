@@ -36,10 +36,11 @@ cluster:
   # STELE_CLUSTER_JOIN: true or false
   join: false
 
-  # How many of cluster.nodes must be empty to form a new cluster. Use all in production: a majority
-  # waits only 5 s for the others, which may have an older cluster's data.
+  # How many of cluster.nodes must be running and empty to form a new cluster. A majority waits only
+  # 5 s for the others, which may have an older cluster's data. So majority is meant for one start,
+  # and is ignored in a configuration file.
   # STELE_CLUSTER_FOUNDING: one of majority, all
-  founding: majority
+  founding: all
 
   # When this node rejoins its cluster by itself, from feature level 6. With empty: after it has
   # lost its data. With damaged: also if its data is damaged, which it sets aside.

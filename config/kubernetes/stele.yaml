@@ -78,8 +78,6 @@ spec:
               value: "stele-0=stele-0.stele.$(POD_NAMESPACE).svc:7400/stele-0.stele.$(POD_NAMESPACE).svc:7401,\
                 stele-1=stele-1.stele.$(POD_NAMESPACE).svc:7400/stele-1.stele.$(POD_NAMESPACE).svc:7401,\
                 stele-2=stele-2.stele.$(POD_NAMESPACE).svc:7400/stele-2.stele.$(POD_NAMESPACE).svc:7401"
-            # Two empty pods must not form a new cluster while the third, which has the data, is down.
-            - {name: STELE_CLUSTER_FOUNDING, value: all}
             # A pod with an empty volume or damaged data rejoins by itself.
             - {name: STELE_CLUSTER_REJOIN, value: damaged}
             - {name: STELE_NODE_DATA_DIR, value: /var/lib/stele/data}

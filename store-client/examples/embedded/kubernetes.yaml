@@ -62,8 +62,6 @@ spec:
             # A pod's own name may not resolve yet when it starts.
             - {name: STELE_EMBEDDED_SETTINGS_API_LISTEN, value: "0.0.0.0:7400"}
             - {name: STELE_EMBEDDED_SETTINGS_RAFT_LISTEN, value: "0.0.0.0:7401"}
-            # Two empty pods must not form a new cluster while the third, which has the data, is down.
-            - {name: STELE_EMBEDDED_SETTINGS_CLUSTER_FOUNDING, value: all}
             # A pod with an empty volume or damaged data rejoins by itself.
             - {name: STELE_EMBEDDED_SETTINGS_CLUSTER_REJOIN, value: damaged}
             # Only callers with a certificate have access.

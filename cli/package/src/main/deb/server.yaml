@@ -3,8 +3,6 @@
 
 cluster:
   name: stele
-  # A new cluster forms only if every node below is running and empty.
-  founding: all
   # The same at every node. For more than one node, set STELE_CLUSTER_SECRET in /etc/default/stele too.
   nodes:
     - id: n0

@@ -71,6 +71,10 @@ final class EtcdFlagSettings {
     notes.addAll(flags.warnings());
     // STELE_* variables override these, and set what etcd has no flag for.
     environment.putIfAbsent("STELE_CLUSTER_NAME", "etcd");
+    if (flags.get("initial-cluster-state").filter("new"::equals).isPresent()) {
+      // The operator has stated that no cluster exists, so a majority forms one, as in etcd.
+      environment.putIfAbsent("STELE_CLUSTER_FOUNDING", "majority");
+    }
 
     environment.putIfAbsent("STELE_HTTP_LISTEN", "127.0.0.1:0");
     set("etcd.name", name());

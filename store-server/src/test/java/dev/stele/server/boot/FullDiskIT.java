@@ -71,8 +71,14 @@ final class FullDiskIT {
                 directory.resolve("n0"), directory.resolve("n1"), disk.root().resolve("n2"))) {
       TestProcess first = fleet.start(0, STEADY);
       fleet.start(1, STEADY);
+      // Its long timeouts make it a follower.
+      TestProcess full =
+          fleet.start(
+              2,
+              "storage.reserve=0B",
+              "raft.election-timeout-min=30s",
+              "raft.election-timeout-max=60s");
       first.awaitLine("- ready");
-      TestProcess full = fleet.start(2, STEADY);
       full.awaitLine("- ready");
       for (int i = 0; i < 100; i++) {
         assertThat(fleet.put(0, i)).isPositive();

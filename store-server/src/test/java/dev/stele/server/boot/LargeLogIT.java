@@ -45,8 +45,11 @@ final class LargeLogIT {
         new DiskFleet(directory.resolve("n0"), directory.resolve("n1"), directory.resolve("n2"))) {
       try (TestProcess first = fleet.start(LARGE_HEAP, 0, settings);
           TestProcess second = fleet.start(LARGE_HEAP, 1, settings)) {
-        first.awaitLine("- ready");
-        second.awaitLine("- ready");
+        try (TestProcess lagging = fleet.start(2, settings)) {
+          first.awaitLine("- ready");
+          second.awaitLine("- ready");
+          lagging.awaitLine("- ready");
+        }
         fillLog(fleet);
       }
       assertThat(segmentSizes()).filteredOn(size -> size > 31 << 20).hasSizeGreaterThan(3);

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A founder that starts late responds before it has a log, but Ratis ignores its vote. */
+/**
+ * A majority has formed the cluster. A late founder responds before it has a log, but Ratis ignores
+ * its vote.
+ */
 @Tag("integration")
 final class LateFounderTest {
   private static final Duration MAX_WAIT = Duration.ofSeconds(30);
@@ -38,9 +41,14 @@ final class LateFounderTest {
    */
   private static final Map<String, String> SETTINGS =
       Map.of(
-          "storage.flush-interval", "1h",
-          "raft.election-timeout-min", "1s",
-          "raft.election-timeout-max", "5s");
+          "cluster.founding",
+          "majority",
+          "storage.flush-interval",
+          "1h",
+          "raft.election-timeout-min",
+          "1s",
+          "raft.election-timeout-max",
+          "5s");
 
   private final List<StoreServer> nodes = new ArrayList<>();
   private final AtomicBoolean withheld = new AtomicBoolean();

@@ -19,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
@@ -280,6 +281,29 @@ final class EtcdFlagsTest {
           """)
   void warnsOfFlagsWithoutAnEffect(String flags, String warning) throws Exception {
     assertThat(String.join("\n", settings(flags).warnings())).contains(warning);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "--name=a, , , ALL",
+    "--initial-cluster-state=existing, , , ALL",
+    "--initial-cluster-state=new, , , MAJORITY",
+    "--name=a, ETCD_INITIAL_CLUSTER_STATE, new, MAJORITY",
+    "--config-file=new.yaml, , , MAJORITY",
+    "--initial-cluster-state=new, STELE_CLUSTER_FOUNDING, all, ALL"
+  })
+  void aMajorityFormsTheClusterOnlyIfTheOperatorStatesThatItIsNew(
+      String flag, @Nullable String variable, String value, StoreConfig.Founding founding)
+      throws Exception {
+    Files.writeString(directory.resolve("new.yaml"), "initial-cluster-state: new\n");
+    Map<String, String> variables = variable == null ? Map.of() : Map.of(variable, value);
+    EtcdFlagSettings settings =
+        new EtcdFlagSettings(
+            new EtcdFlags(List.of(flag), variables, directory),
+            ServedMember.terminal(directory, variables));
+    EtcdMember member = EtcdMember.founder(settings.peerUrl(), List.of(settings.peerUrl()), "seed");
+
+    assertThat(settings.load(member).config().cluster().founding()).isEqualTo(founding);
   }
 
   @Test

@@ -202,8 +202,9 @@ final class EtcdServeTest {
         ServedMember c = ServedMember.ofSeveral(directory, "c")) {
       String cluster =
           "--initial-cluster=a=%s,b=%s,c=%s,".formatted(a.peerUrl, b.peerUrl, c.peerUrl);
-      a.start(cluster);
-      assertThat(b.start(cluster).ready().etcdctl("put key value")).isEqualTo("OK");
+      a.start(cluster, "--initial-cluster-state=new");
+      b.start(cluster, "--initial-cluster-state=new");
+      assertThat(b.ready().etcdctl("put key value")).isEqualTo("OK");
       c.start(cluster, "--initial-cluster-state=existing").ready();
       await().atMost(ServedMember.TIMEOUT).until(() -> row(a, c).contains("started, c,"));
       String before = row(a, c);

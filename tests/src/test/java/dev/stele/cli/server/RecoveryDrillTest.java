@@ -204,14 +204,21 @@ final class RecoveryDrillTest {
     restore(backup, 0, 1, 2);
   }
 
-  /** The two form an empty cluster, which stops when the survivor meets it. */
+  /**
+   * The two wait. If the operator lets them form a cluster, it stops when the survivor meets it.
+   */
   private void twoWiped(int survivor, int b, int c) throws Exception {
     long held = crashKnowing(survivor);
     setAside(b, c);
-    start(b, c);
+    List<Integer> empty = List.of(b, c);
+    empty.forEach(cluster::restart);
+    empty.forEach(node -> awaitUnready(node, "waits for n" + survivor + " before"));
+    empty.forEach(cluster::kill);
+    empty.forEach(node -> cluster.restart(node, TwoClustersTest::foundingByMajority));
+    awaitReady(b, c);
     writeForeign(b);
     cluster.restart(survivor);
-    for (int node : List.of(b, c)) {
+    for (int node : empty) {
       awaitUnready(node, "an older one lists it as a member");
     }
     AtOnce.forEach(3, this::assertDoesNotServe);
@@ -449,6 +456,10 @@ final class RecoveryDrillTest {
 
   private void start(int... nodes) throws InterruptedException {
     IntStream.of(nodes).forEach(cluster::restart);
+    awaitReady(nodes);
+  }
+
+  private void awaitReady(int... nodes) throws InterruptedException {
     for (int node : nodes) {
       assertThat(cluster.node(node).awaitReady(LocalCluster.START_TIMEOUT))
           .as("n%d is ready", node)

@@ -331,8 +331,8 @@ final class RejoinTest {
   }
 
   @Test
-  void emptyFoundersWaitWhileAPeerRefusesThemAndIfAllAreRequired() throws Exception {
-    start(3, Map.of("cluster.founding", "all"));
+  void emptyFoundersWaitWhileAPeerIsSilentOrRefusesThem() throws Exception {
+    start(3, Map.of());
     cluster.kill(0);
     wipe(1);
     wipe(2);
@@ -340,6 +340,7 @@ final class RejoinTest {
     cluster.restart(2);
 
     assertThat(cluster.node(1).awaitReady(Duration.ofSeconds(8))).isFalse();
+    awaitUnready(1, "waits for n0 before it forms a cluster");
     awaitUnready(1, "n0 does not respond");
 
     cluster.restart(0, any -> alone(0, false, "the-secret-of-another-cluster"));

@@ -90,10 +90,10 @@ final class ReplacementTest {
   }
 
   @Test
-  void aFounderThatNeverRanStartsAtAnotherAddress() throws Exception {
+  void aFounderThatAMajorityLeftOutStartsWithTheDefaultsAtAnotherAddress() throws Exception {
     List<NodeAddress> planned = IntStream.range(0, 3).mapToObj(MovedConfigs::elsewhere).toList();
-    StoreServer first = start(founder(0, planned));
-    start(founder(1, planned));
+    StoreServer first = start(founder(0, planned).set("cluster.founding", "majority"));
+    start(founder(1, planned).set("cluster.founding", "majority"));
     awaitVoter(first, planned.get(2));
 
     NodeAddress at = MovedConfigs.elsewhere(2);

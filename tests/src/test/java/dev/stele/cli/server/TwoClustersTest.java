@@ -18,6 +18,7 @@ import dev.stele.client.error.SteleException;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.server.boot.DataRestore;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
@@ -71,7 +72,10 @@ final class TwoClustersTest {
       lease = client.leases().grant("leader", LeaseOptions.ttl(Duration.ofHours(1))).join().lease();
     }
     cluster.stop(0);
-    start(1, 2);
+    cluster.restart(1, TwoClustersTest::foundingByMajority);
+    cluster.restart(2, TwoClustersTest::foundingByMajority);
+    awaitReady(1);
+    awaitReady(2);
 
     cluster.restart(0);
     awaitClaimed(0);
@@ -218,19 +222,25 @@ final class TwoClustersTest {
     return configs.get(node).http().listen().toString();
   }
 
+  static StoreConfig foundingByMajority(StoreConfig config) {
+    StoreConfig.Cluster all = config.cluster();
+    return with(config, all.secret(), all.nodes(), false, StoreConfig.Founding.MAJORITY);
+  }
+
   private static StoreConfig alone(StoreConfig config, String secret, boolean joins) {
+    return with(config, secret, List.of(config.address()), joins, config.cluster().founding());
+  }
+
+  private static StoreConfig with(
+      StoreConfig config,
+      String secret,
+      List<NodeAddress> nodes,
+      boolean joins,
+      StoreConfig.Founding founding) {
     StoreConfig.Cluster all = config.cluster();
     return new StoreConfig(
         new StoreConfig.Cluster(
-            all.name(),
-            secret,
-            "",
-            List.of(config.address()),
-            joins,
-            all.kinds(),
-            all.auth(),
-            all.rejoin(),
-            all.founding()),
+            all.name(), secret, "", nodes, joins, all.kinds(), all.auth(), all.rejoin(), founding),
         config.node(),
         config.api(),
         config.raft(),

@@ -54,6 +54,21 @@ final class Ambiguities {
                     .formatted(setting.name(), given.origin(), advice)));
   }
 
+  /**
+   * Removes {@code cluster.founding: majority} from the values of a file. Up to release 1.2.0 the
+   * shipped file had that line, so it shows no decision to risk a second cluster.
+   */
+  void dropMajorityFounding(Map<String, Assigned> fromFile) {
+    Setting<?> setting = Settings.CLUSTER_FOUNDING;
+    Assigned given = fromFile.get(setting.name());
+    if (given != null && given.text().strip().equalsIgnoreCase("majority")) {
+      fromFile.remove(setting.name());
+      warnings.add(
+          "%s: majority (%s) is ignored in a file: delete the line. To form a cluster while a node is down, set %s=majority for that start"
+              .formatted(setting.name(), given.origin(), setting.environmentVariable()));
+    }
+  }
+
   /** Expands {@code ~/} in a path, unless that path exists: earlier releases took it literally. */
   String expandHome(Setting<?> setting, String text) {
     if (!setting.isPath() || !text.startsWith("~/")) {

@@ -52,6 +52,7 @@ public final class ConfigLoader {
     Optional<Path> regular = sources.file().filter(file -> !isPipe(file));
     ConfigLoader loader = new ConfigLoader(new Ambiguities(regular, sources.environment()));
     sources.file().ifPresent(file -> ConfigFile.read(file, loader.assigned, loader.problems));
+    loader.ambiguities.dropMajorityFounding(loader.assigned);
     loader.environment(sources.environment());
     sources.overrides().forEach(loader::override);
     return loader.finish(regular);

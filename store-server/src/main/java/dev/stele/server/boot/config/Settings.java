@@ -113,9 +113,10 @@ public final class Settings {
       new Setting<>(
           "cluster.founding",
           choice(StoreConfig.Founding.class),
-          StoreConfig.Founding.MAJORITY,
-          "How many of cluster.nodes must be empty to form a new cluster. Use all in production: a"
-              + " majority waits only 5 s for the others, which may have an older cluster's data.");
+          StoreConfig.Founding.ALL,
+          "How many of cluster.nodes must be running and empty to form a new cluster. A majority"
+              + " waits only 5 s for the others, which may have an older cluster's data. So majority"
+              + " is meant for one start, and is ignored in a configuration file.");
 
   static final Setting<StoreConfig.Rejoin> CLUSTER_REJOIN =
       new Setting<>(

@@ -52,6 +52,19 @@ final class ConfigLoaderTest {
         Settings.all().stream().map(Setting::environmentVariable).toList());
   }
 
+  @Test
+  void aCopyOfTheReleasedFileLetsNoMajorityFormACluster() throws IOException {
+    ConfigSources copy = ConfigSources.none().withFile(new ReleasedInterface("server.yaml").path());
+
+    LoadedConfig loaded = ConfigLoader.load(copy);
+    LoadedConfig stated =
+        ConfigLoader.load(copy.withEnvironment(Map.of("STELE_CLUSTER_FOUNDING", "majority")));
+
+    assertThat(loaded.config().cluster().founding()).isEqualTo(StoreConfig.Founding.ALL);
+    assertThat(loaded.warnings()).anyMatch(it -> it.startsWith("cluster.founding: majority"));
+    assertThat(stated.config().cluster().founding()).isEqualTo(StoreConfig.Founding.MAJORITY);
+  }
+
   private static List<String> effective(ConfigSources sources) {
     return ConfigLoader.load(sources).values().stream()
         .map(value -> value.key() + " = " + value.value())
