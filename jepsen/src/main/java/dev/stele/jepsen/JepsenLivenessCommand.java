@@ -46,13 +46,19 @@ import picocli.CommandLine.Option;
       "  stele jepsen liveness",
       "  stele jepsen liveness --duration 30m --seed 7",
       "  stele jepsen liveness --lost-disks --tls",
-      "  stele jepsen liveness --fault dns --tls --duration 5m"
+      "  stele jepsen liveness --fault dns --tls --duration 5m",
+      "  stele jepsen liveness --fault ports"
     })
 public final class JepsenLivenessCommand extends SandboxCommand {
   private static final int PASSED = 0;
   private static final int VIOLATED = 1;
   private static final int INVALID = 3;
   private static final String DNS = "dns";
+  private static final String PORTS = "ports";
+
+  /** The faults that run instead of rounds. */
+  private static final List<String> SCENARIOS = List.of(DNS, PORTS);
+
   private static final String FAULTS =
       Stream.of(Outage.values()).map(Outage::optionName).collect(Collectors.joining(","));
 
@@ -79,7 +85,9 @@ public final class JepsenLivenessCommand extends SandboxCommand {
       paramLabel = "NAME,…",
       description =
           "The faults to choose from, such as hung-disk,killed (default: all). Or only dns: instead"
-              + " of rounds, name lookups fail and hang, and no call may fail.")
+              + " of rounds, name lookups fail and hang, and no call may fail. Or only ports: nodes"
+              + " restart behind a firewall, and must elect a leader over Raft's port. That needs"
+              + " nft and network namespaces.")
   private String faults = FAULTS;
 
   @Option(
@@ -113,14 +121,7 @@ public final class JepsenLivenessCommand extends SandboxCommand {
   int run() throws IOException, InterruptedException, SandboxException {
     requireInRange("--duration", duration, 1);
     requireInRange("--bound", bound, 1);
-    if (List.of(faults.split(",", -1)).contains(DNS) && (lostDisks || !faults.equals(DNS))) {
-      throw CliException.badInput(
-          "--fault", "dns cannot be combined with other faults or --lost-disks");
-    }
-    List<Outage> outages =
-        faults.equals(DNS)
-            ? List.of()
-            : Stream.of(faults.split(",", -1)).map(JepsenLivenessCommand::outage).toList();
+    List<Outage> outages = outages();
     if (server != null && !Files.isExecutable(terminal().resolve(server))) {
       throw CliException.badInput(
           "--server",
@@ -154,8 +155,35 @@ public final class JepsenLivenessCommand extends SandboxCommand {
     if (mutant != null) {
       command.add("--mutant=" + mutant);
     }
-    // Its proxies can delay traffic on any kernel, and need no privileges.
-    return Sandbox.LOOPBACK.run(command, true);
+    return sandbox().run(command, true);
+  }
+
+  private Sandbox sandbox() throws SandboxException {
+    if (!faults.equals(PORTS)) {
+      // Its proxies can delay traffic on any kernel, and need no privileges.
+      return Sandbox.LOOPBACK;
+    }
+    Sandbox.Tools.require(List.of("nft"));
+    Sandbox sandbox = Sandbox.best();
+    if (sandbox == Sandbox.LOOPBACK) {
+      throw new SandboxException(
+          "--fault ports needs network namespaces, which this user may not create. Run it as root,"
+              + " outside of a container or in a privileged one");
+    }
+    return sandbox;
+  }
+
+  private List<Outage> outages() {
+    List<String> names = List.of(faults.split(",", -1));
+    for (String scenario : SCENARIOS) {
+      if (names.contains(scenario) && (lostDisks || names.size() > 1)) {
+        throw CliException.badInput(
+            "--fault", scenario + " cannot be combined with other faults or --lost-disks");
+      }
+    }
+    return SCENARIOS.contains(faults)
+        ? List.of()
+        : names.stream().map(JepsenLivenessCommand::outage).toList();
   }
 
   private static Outage outage(String name) {
@@ -164,7 +192,8 @@ public final class JepsenLivenessCommand extends SandboxCommand {
         .findFirst()
         .orElseThrow(() ->
             CliException.badInput(
-                "--fault", "must be among " + FAULTS + ", or be dns, but has '" + name + "'"));
+                "--fault",
+                "must be among " + FAULTS + ", or be dns or ports, but has '" + name + "'"));
   }
 
   private int run(Path nodes, List<Outage> outages, Path folder)
@@ -178,13 +207,17 @@ public final class JepsenLivenessCommand extends SandboxCommand {
           };
       history.accept("seed " + seed + ", results in " + folder);
       try {
+        boolean ports = faults.equals(PORTS);
         LivenessRun run =
-            new LivenessRun(nodes, folder, terminal().environment(), tls, mutant != null, history);
+            new LivenessRun(
+                nodes, folder, terminal().environment(), tls, mutant != null, ports, history);
         List<String> violations;
         if (lostDisks) {
           violations = run.loseDisks(seed, bound);
         } else if (faults.equals(DNS)) {
           violations = run.breakDns(seed, duration, bound);
+        } else if (ports) {
+          violations = run.closePorts(seed, duration, bound);
         } else {
           violations = run.run(seed, outages, duration, bound);
         }

@@ -70,4 +70,15 @@ final class JepsenCommandTest {
       assertThat(result.err()).contains(option.substring(0, option.indexOf('=')), "must be");
     }
   }
+
+  @Test
+  void livenessRunsAScenarioOnlyByItself() {
+    for (String options : List.of("ports,killed", "dns,ports", "ports --lost-disks")) {
+      String[] arguments = ("jepsen liveness --fault " + options).split(" ", -1);
+      var result = new CliRun(JepsenCommand::commands).run(arguments);
+
+      assertThat(result.code()).as(options).isEqualTo(2);
+      assertThat(result.err()).contains("cannot be combined with other faults");
+    }
+  }
 }

@@ -24,7 +24,7 @@ import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** Runs {@link Round}s on one cluster, in this process's loopback sandbox, and checks safety. */
+/** Runs {@link Round}s on one cluster, in this process's sandbox, and checks safety. */
 public final class LivenessRun {
   private static final List<String> SETTINGS =
       List.of(
@@ -64,6 +64,8 @@ public final class LivenessRun {
    * @param environment of this process
    * @param tls whether the nodes require TLS
    * @param mutated whether they have the {@link #MUTANT}
+   * @param forPorts whether they have all listeners and the default settings, for {@link
+   *     #closePorts}
    * @param history receives each step
    */
   public LivenessRun(
@@ -72,6 +74,7 @@ public final class LivenessRun {
       Map<String, String> environment,
       boolean tls,
       boolean mutated,
+      boolean forPorts,
       Consumer<String> history)
       throws IOException {
     String options = JAVA_OPTIONS + environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
@@ -84,7 +87,7 @@ public final class LivenessRun {
             GrayFaults.withFewDescriptors(launcher, folder),
             environment,
             Nodes.VOTERS,
-            SETTINGS,
+            forPorts ? List.of() : SETTINGS,
             servers,
             folder.resolve("logs"),
             false,
@@ -92,7 +95,7 @@ public final class LivenessRun {
             false,
             false,
             tls,
-            false);
+            forPorts);
     this.cluster = SandboxCluster.create(plan, Nodes.ADDRESSES);
     this.folder = folder;
     this.history = history;
@@ -144,6 +147,18 @@ public final class LivenessRun {
         nodes -> cluster.endpoints(),
         (nodes, client, progress, random) ->
             new DnsOutage(cluster, nodes, client, progress, history).run(duration));
+  }
+
+  /** Runs {@link ClosedPorts} instead of rounds. The sandbox must have namespaces. */
+  public List<String> closePorts(long seed, Duration duration, Duration bound)
+      throws IOException, InterruptedException {
+    return run(
+        seed,
+        bound,
+        _ -> cluster.endpoints(),
+        (nodes, client, progress, _) ->
+            new ClosedPorts(cluster.packets(), nodes, client, progress, history)
+                .run(seed, duration));
   }
 
   private interface Scenario {

@@ -29,14 +29,12 @@ final class Nodes {
   static final Duration START_TIMEOUT = Duration.ofMinutes(10);
 
   private final SandboxCluster cluster;
-  private final LoopbackNetwork network;
   private final GrayFaults gray;
   private final Consumer<String> history;
   private final List<Node> all = new ArrayList<>();
 
   Nodes(SandboxCluster cluster, Consumer<String> history) {
     this.cluster = cluster;
-    this.network = (LoopbackNetwork) cluster.network();
     this.gray = new GrayFaults(cluster);
     this.history = history;
     cluster.nodes().forEach(server -> all.add(new Node(server, Membership.VOTER)));
@@ -75,8 +73,9 @@ final class Nodes {
     return where(node -> node.outage == null);
   }
 
+  /** Fails in a sandbox with namespaces. */
   LoopbackNetwork network() {
-    return network;
+    return (LoopbackNetwork) cluster.network();
   }
 
   /** A client that calls only these nodes. */
@@ -96,7 +95,7 @@ final class Nodes {
   /** Every address that a node can have. */
   List<String> endpoints() {
     return IntStream.rangeClosed(1, ADDRESSES)
-        .mapToObj(number -> network.host(number) + ":" + Network.API_PORT)
+        .mapToObj(number -> network().host(number) + ":" + Network.API_PORT)
         .toList();
   }
 
@@ -193,9 +192,9 @@ final class Nodes {
     for (int from = 1; from <= ADDRESSES; from++) {
       for (int to = 1; to <= ADDRESSES; to++) {
         if (from != to && (loses(from, Outage.MUTE) || loses(to, Outage.DEAF))) {
-          network.cut(from, to);
+          network().cut(from, to);
         } else if (from != to) {
-          network.heal(from, to);
+          network().heal(from, to);
         }
       }
     }

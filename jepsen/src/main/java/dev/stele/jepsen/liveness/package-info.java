@@ -16,6 +16,9 @@
  * and leaders, also during their repair, and three voters must return each time. Nodes that may
  * lack an acknowledged write must not serve.
  *
+ * <p>{@code --fault ports} restarts nodes behind a firewall, with the default settings. It uses
+ * network namespaces instead of the links below. {@code PortCase} lists its cases.
+ *
  * <p>Links are TCP proxies, because many kernels lack {@code netem}. They model neither slow start
  * nor packet loss, and a dead node's connections are closed instead of refused.
  */

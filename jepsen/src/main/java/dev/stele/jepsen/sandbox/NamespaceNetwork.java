@@ -177,7 +177,12 @@ public final class NamespaceNetwork implements Network {
 
   @Override
   public boolean connects(int from, int to) {
-    String connect = "exec 3<>/dev/tcp/" + at(to) + "/" + RAFT_PORT;
+    return connects(from, to, RAFT_PORT);
+  }
+
+  /** Whether {@code from} can connect to this port of {@code to} within a second. */
+  public boolean connects(int from, int to, int port) {
+    String connect = "exec 3<>/dev/tcp/" + at(to) + "/" + port;
     try {
       Tools.run(at(from, List.of("timeout", "1", "bash", "-c", connect)));
       return true;

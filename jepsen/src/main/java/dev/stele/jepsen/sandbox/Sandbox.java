@@ -200,6 +200,7 @@ public enum Sandbox {
             Map.entry("mount", "mount"),
             Map.entry("umount", "mount"),
             Map.entry("ip", "iproute2"),
+            Map.entry("nft", "nftables"),
             Map.entry("mkfs.ext4", "e2fsprogs"),
             Map.entry("xfs_io", "xfsprogs"),
             Map.entry("gcc", "gcc libc6-dev"));

@@ -158,6 +158,11 @@ public final class ServerNode {
     }
   }
 
+  /** Waits until its process has exited after a {@link #signal}. */
+  public void awaitExit() throws IOException {
+    awaitEnd(started().process());
+  }
+
   private void awaitEnd(Process ending) throws IOException {
     try {
       if (!ending.waitFor(1, TimeUnit.MINUTES)) {
@@ -237,11 +242,15 @@ public final class ServerNode {
   }
 
   public void awaitListening(Duration timeout) throws IOException {
-    started().await("listening", timeout, this::isListening);
+    awaitListening(Network.API_PORT, timeout);
   }
 
-  private boolean isListening() {
-    try (Socket listening = new Socket(network.address(number), Network.API_PORT)) {
+  public void awaitListening(int port, Duration timeout) throws IOException {
+    started().await("listening", timeout, () -> isListening(port));
+  }
+
+  private boolean isListening(int port) {
+    try (Socket listening = new Socket(network.address(number), port)) {
       return true;
     } catch (IOException notYet) {
       return false;
