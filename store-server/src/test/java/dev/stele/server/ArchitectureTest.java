@@ -29,6 +29,7 @@ import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.IdempotentWrite;
+import dev.stele.server.membership.QuestionCodec;
 import dev.stele.server.request.RequestLayer;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
@@ -73,6 +74,7 @@ final class ArchitectureTest {
   private static final String NET = "dev.stele.server.net..";
   private static final String STORAGE = "dev.stele.server.storage..";
   private static final String CONSENSUS = "dev.stele.server.consensus..";
+  private static final String MEMBERSHIP = "dev.stele.server.membership..";
   private static final String LEASE = "dev.stele.server.lease..";
   private static final String MAINTENANCE = "dev.stele.server.maintenance..";
   private static final String INTEGRITY = "dev.stele.server.integrity..";
@@ -232,6 +234,33 @@ final class ArchitectureTest {
           DIAGNOSTICS);
 
   @ArchTest
+  static final ArchRule membershipUsesLifecycleAndPorts =
+      classes()
+          .that()
+          .resideInAPackage(MEMBERSHIP)
+          .should()
+          .onlyDependOnClassesThat(
+              resideInAnyPackage(CORE, PORT, LIFECYCLE, MEMBERSHIP)
+                  .or(not(resideInAnyPackage("dev.stele.server.."))));
+
+  @ArchTest
+  static final ArchRule onlyOneCodecReadsOrWritesPeerQuestions =
+      noClasses()
+          .that()
+          .doNotBelongToAnyOf(QuestionCodec.class)
+          .should()
+          .accessTargetWhere(
+              describe(
+                  "reads or writes a message of Peer.Belonging",
+                  access ->
+                      access
+                          .getTargetOwner()
+                          .getName()
+                          .matches(
+                              "dev\\.stele\\.proto\\.peer\\.v1\\.(Belonging|RejoinQuery|Sighting).*")))
+          .because("only the fields that are set tell its questions apart");
+
+  @ArchTest
   static final ArchRule leaseUsesPorts =
       nothingIn(LEASE, STORAGE, CONSENSUS, REQUEST, TRANSPORT, API, PEER, DIAGNOSTICS);
 
@@ -387,7 +416,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule grpcOnlyAtTheEdges =
-      onlyIn("io.grpc..", NET, TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
+      onlyIn("io.grpc..", NET, TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, MEMBERSHIP, RELAY);
 
   @ArchTest
   static final ArchRule nettyOnlyAtTheEdges =
@@ -423,11 +452,12 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule protobufOnlyAtTheEdges =
-      onlyIn("com.google.protobuf..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
+      onlyIn(
+          "com.google.protobuf..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, MEMBERSHIP, RELAY);
 
   @ArchTest
   static final ArchRule messagesOnlyAtTheEdges =
-      onlyIn("dev.stele.proto..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
+      onlyIn("dev.stele.proto..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, MEMBERSHIP, RELAY);
 
   @ArchTest
   static final ArchRule serverNeverImportsItsClients =

@@ -410,7 +410,7 @@ final class LifecycleDriver implements Lifecycle {
       }
       case Effect.ClaimPlace _ -> {
         if (isDue(Effect.ClaimPlace.class, ASK_PEERS_EVERY)) {
-          consensus.claim().send();
+          consensus.place().claim();
         }
       }
       case Effect.Renounce _ -> {

@@ -146,7 +146,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.membership =
         new MembershipManager(
             settings, identity, host.lifecycle(), raft, channels, confirmer, host.alarms(), ticker);
-    this.place = new OwnPlace(identity, host.lifecycle(), raft, membership, channels, ticker);
+    this.place = membership.place();
     this.downloader = downloader(identity, settings.tls(), groupId, host.copies(), ticker, meters);
     this.health = new HealthMonitor(settings.selfId(), raft, this::copying, host.alarms(), faults);
     this.versions = new PeerVersions(settings.selfId(), channels::memberStatus, faults, ticker);
@@ -321,10 +321,6 @@ public final class ConsensusNode implements Replication, AutoCloseable {
 
   public OwnPlace place() {
     return place;
-  }
-
-  public PlaceClaim claim() {
-    return membership.claim();
   }
 
   /** The cluster tolerates longer pauses of this node while {@code condition} holds. */

@@ -1,25 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
-import dev.stele.proto.peer.v1.Sighting;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
 import dev.stele.server.consensus.ratis.OwnEvidence;
 import dev.stele.server.consensus.ratis.RatisNode;
+import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.lifecycle.Damage;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Evidence;
 import dev.stele.server.lifecycle.Evidence.Own;
 import dev.stele.server.lifecycle.Testimony;
 import dev.stele.server.lifecycle.Testimony.Found;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.Answer.CallBack;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Question;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.RaftIds;
+import dev.stele.server.port.Witness;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -33,25 +38,30 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks the peers what they know about this node, and acts on the {@link Evidence}. Any thread.
+ * Asks the peers what they know about this node, and acts on the {@link Evidence}. As a {@link
+ * Witness}, answers their inquiries, and remembers a copy that has asked. Any thread.
  *
  * <p>Its lock is never held while the disk is written, because answers arrive on event loops.
  */
-final class Inquiry {
+final class Inquiry implements Witness {
   private static final Logger LOG = LoggerFactory.getLogger(Inquiry.class);
-
-  /** A silent peer delays the first election after a start by this long. */
-  private static final Duration TIMEOUT = PeerWitness.CALL_BACK_TIMEOUT.plusSeconds(1);
 
   /** For this long after the start, an election may be waiting, so the node asks without pause. */
   private static final Duration EAGER_FOR = Duration.ofSeconds(10);
 
   private static final Duration EVERY = Duration.ofSeconds(2);
 
+  /** A copy asks again within this time, unless it was stopped. */
+  private static final Duration COPY_FOR = Duration.ofSeconds(10);
+
+  private static final int MAX_PLACE_CHARS = 200;
+
+  private record Copy(String description, long seenNanos) {}
+
   private final MembershipParts parts;
   private final RatisNode raft;
   private final OwnEvidence evidence;
-  private final PeerWitness witness;
+  private final long process = new SecureRandom().nextLong() | 1;
   private final String self;
   private final Set<String> inFlight = new HashSet<>();
   private final Map<String, Long> endedNanos = new HashMap<>();
@@ -60,12 +70,12 @@ final class Inquiry {
   private boolean wasReached;
   private boolean isGivingWay;
   private boolean hasExplained;
+  private volatile @Nullable Copy copy;
 
-  Inquiry(MembershipParts parts, PeerWitness witness) {
+  Inquiry(MembershipParts parts) {
     this.parts = parts;
     this.raft = parts.raft();
     this.evidence = raft.evidence();
-    this.witness = witness;
     this.self = parts.settings().selfId();
     this.lastNanos = parts.ticker().nanos();
   }
@@ -79,8 +89,7 @@ final class Inquiry {
       askIfDue();
       evidence.refresh();
       evidence.save();
-      witness
-          .copy()
+      copy()
           .or(this::ownDoubt)
           .ifPresentOrElse(
               why -> parts.alarms().raise(Alarm.COPIED_NODE, why),
@@ -188,25 +197,23 @@ final class Inquiry {
   }
 
   private void ask(String peer, String suspectAt) {
-    BelongingRequest.Builder request =
-        BelongingRequest.newBuilder()
-            .setRaftId(parts.identity().raftId())
-            .setProcess(witness.process())
-            .setSuspectAt(suspectAt);
-    CompletableFuture<BelongingResponse> unused =
+    Question question = new Question.Inquire(parts.identity().raftId(), process, suspectAt);
+    CompletableFuture<Answer> unused =
         parts
-            .channels()
-            .inquire(peer, request, parts.ticker().nanos() + TIMEOUT.toNanos())
+            .peers()
+            .ask(peer, question)
             .whenComplete((answer, failure) -> unlessClosed(() -> ended(peer, answer)));
   }
 
-  private synchronized void ended(String peer, @Nullable BelongingResponse answer) {
+  private synchronized void ended(String peer, @Nullable Answer answer) {
     inFlight.remove(peer);
     long now = parts.ticker().nanos();
     Long before = endedNanos.put(peer, now);
     long millis = before == null ? 0 : Duration.ofNanos(now - before).toMillis();
     Testimony testimony =
-        answer == null || !answer.getMember().equals(peer) ? Testimony.SILENCE : testimony(answer);
+        answer == null || !answer.status().member().equals(peer)
+            ? Testimony.SILENCE
+            : testimony(answer);
     Own own = evidence.own();
     evidence.update(known -> known.answered(own, peer, testimony, millis));
     if (endedNanos.keySet().containsAll(peers())) {
@@ -215,57 +222,50 @@ final class Inquiry {
     evidence.refresh();
   }
 
-  private Testimony testimony(BelongingResponse answer) {
+  private Testimony testimony(Answer answer) {
+    PeerStatus peer = answer.status();
     // Until it has an epoch, a restored node cannot tell its peers from those of another restore.
     boolean takesPart =
-        answer.hasAddress()
+        peer.view().address().isPresent()
             && (raft.knowsEpoch() || !raft.meta().awaitsEpoch())
-            && MoveRecorder.takesPart(raft, answer)
-            && raft.cluster().raftIds().contains(MoveRecorder.instance(answer).raftId());
-    Optional<NodeAddress> listed =
-        answer.getAddressesList().stream()
-            .map(MoveRecorder::decode)
-            .filter(node -> node.id().equals(self))
-            .findAny();
-    boolean counts = takesPart && listed.isPresent();
-    Sighting found = answer.getCallBack();
+            && MoveRecorder.takesPart(raft, peer)
+            && raft.cluster().raftIds().contains(peer.raftId());
+    boolean counts = takesPart && peer.addressOf(self).isPresent();
     return new Testimony(
-        takesPart ? Optional.of(PeerWitness.last(answer)) : Optional.empty(),
-        counts && answer.hasCommit()
-            ? new LogPosition(answer.getCommitTerm(), answer.getCommit())
-            : LogPosition.NONE,
-        counts
-            ? new LogPosition(answer.getCallerCommitTerm(), answer.getCallerCommit())
-            : LogPosition.NONE,
-        counts ? answer.getVoters() : 0,
-        answer.getConfigurationIndex(),
-        found(answer, listed, takesPart),
-        new LogPosition(found.getLastTerm(), found.getLastIndex()));
+        takesPart ? Optional.of(peer.log().last()) : Optional.empty(),
+        counts ? peer.log().committed() : LogPosition.NONE,
+        counts ? peer.log().callerCommitted() : LogPosition.NONE,
+        counts ? peer.log().voters() : 0,
+        peer.configuration().index(),
+        found(answer, takesPart),
+        answer.callBack().orElse(CallBack.NOBODY).last());
   }
 
-  /**
-   * @param listed the address that the peer has for this node
-   */
-  private Found found(BelongingResponse answer, Optional<NodeAddress> listed, boolean takesPart) {
-    ClusterConfiguration cluster = raft.cluster();
-    boolean isElsewhere = listed.filter(at -> !at.equals(parts.settings().self())).isPresent();
-    if (!answer.hasCallBack()) {
+  private Found found(Answer answer, boolean takesPart) {
+    PeerStatus peer = answer.status();
+    if (answer.callBack().isEmpty()) {
       // A peer that is starting or stopping reports no process.
-      return takesPart || answer.getProcess() == 0 ? Found.UNCHECKED : Found.NO_ANSWER;
+      return takesPart || peer.log().process() == 0 ? Found.UNCHECKED : Found.NO_ANSWER;
     }
-    if (answer.getCallBack().getProcess() == witness.process()) {
+    CallBack callBack = answer.callBack().get();
+    if (callBack.process() == process) {
       return Found.SELF;
     }
+    ClusterConfiguration cluster = raft.cluster();
+    boolean isElsewhere =
+        peer.addressOf(self).filter(at -> !at.equals(parts.settings().self())).isPresent();
     // Only a leader can tell the peer of a move that it has missed, and this node may have to lead.
-    if (isElsewhere && !cluster.hasMoved() && answer.getLastIndex() < cluster.members().index()) {
+    if (isElsewhere
+        && !cluster.hasMoved()
+        && peer.log().last().index() < cluster.members().index()) {
       return Found.UNCHECKED;
     }
-    return answer.getCallBack().getResponded() ? Found.TWIN : Found.NOBODY;
+    return callBack.responded() ? Found.TWIN : Found.NOBODY;
   }
 
   /** A clone has its original's settings, and often its host name. */
   private String place() {
-    String process =
+    String origin =
         "process "
             + ProcessHandle.current().pid()
             + " (Raft listener "
@@ -277,9 +277,76 @@ final class Inquiry {
           .limit(3)
           .map(InetAddress::getHostAddress)
           .map(address -> ", host " + address)
-          .collect(Collectors.joining("", process, ")"));
+          .collect(Collectors.joining("", origin, ")"));
     } catch (SocketException e) {
-      return process + ")";
+      return origin + ")";
     }
+  }
+
+  @Override
+  public Participant own() {
+    return new Participant(process, raft.positions().last());
+  }
+
+  @Override
+  public void refusedOtherGroup(String peer) {
+    raft.refusedOtherGroup(peer);
+  }
+
+  @Override
+  public int voters() {
+    RaftView.Voters voters = raft.view().voters();
+    return voters.previous().isEmpty() ? voters.current().size() : 0;
+  }
+
+  @Override
+  public LogPosition committed() {
+    return raft.positions().committed();
+  }
+
+  @Override
+  public LogPosition committedBy(String raftId) {
+    return raft.cluster().raftIds().contains(raftId)
+        ? raft.positions().committedAt(raft.peerCommits().getOrDefault(RaftIds.node(raftId), -1L))
+        : LogPosition.NONE;
+  }
+
+  @Override
+  public CompletableFuture<Optional<Participant>> callBack(
+      String raftId, long asker, String suspectAt) {
+    String node = RaftIds.node(raftId);
+    return parts
+        .peers()
+        .ask(node, new Question.Status())
+        .handle((answer, failure) -> {
+          Optional<Participant> found =
+              Optional.ofNullable(answer)
+                  .map(Answer::status)
+                  .filter(it -> it.raftId().equals(raftId))
+                  .filter(it -> it.log().process() == asker || MoveRecorder.takesPart(raft, it))
+                  .map(it -> new Participant(it.log().process(), it.log().last()));
+          if (!suspectAt.isEmpty() && found.filter(it -> it.id() == asker).isEmpty()) {
+            copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
+          }
+          return found;
+        });
+  }
+
+  private String describe(String node, String place, Optional<Participant> found) {
+    String printable = place.replaceAll("[^ -~]", "?");
+    return "%s runs as %s, but %s responds at that node's address %s%s"
+        .formatted(
+            printable.substring(0, Math.min(printable.length(), MAX_PLACE_CHARS)),
+            node,
+            found.isPresent() ? "another process" : "nothing",
+            raft.cluster().address(node).map(NodeAddress::api).orElse(""),
+            found.isPresent() ? "" : ". It is a clone, or that address is blocked");
+  }
+
+  /** Describes a copy that has asked lately. */
+  private Optional<String> copy() {
+    return Optional.ofNullable(copy)
+        .filter(last -> parts.ticker().nanos() - last.seenNanos() < COPY_FOR.toNanos())
+        .map(Copy::description);
   }
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Peers;
+import dev.stele.server.membership.Question;
 import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Membership.Refused;
@@ -29,9 +30,6 @@ import java.util.function.Supplier;
  * Blocks.
  */
 final class JoinCheck {
-  /** A new connection with TLS takes five round trips. */
-  private static final Duration MAX_WAIT = Duration.ofSeconds(3);
-
   /** Leaves time for a change within the 5 s of {@code etcdctl}. */
   private static final Duration MEMBER_WAIT = Duration.ofSeconds(1);
 
@@ -66,26 +64,19 @@ final class JoinCheck {
 
   Verdict check(NodeAddress node, Situation now) {
     boolean wasRemoved = now.wasRemoved(node.id());
-    BelongingResponse answer;
+    PeerStatus peer;
     try {
       Optional<Refused> stranger = introduced(node);
       if (stranger.isPresent()) {
         return new Verdict(stranger, "", false);
       }
-      answer =
-          channels
-              .belonging(
-                  node,
-                  cluster,
-                  now.members().lists(node.id()),
-                  wasRemoved,
-                  ticker.nanos() + MAX_WAIT.toNanos())
-              .join();
+      Question invite = new Question.Invite(cluster, now.members().lists(node.id()), wasRemoved);
+      peer = channels.peers().ask(node, invite).join().status();
     } catch (CompletionException e) {
       return new Verdict(Optional.of(unreached(node, Status.fromThrowable(e))), "", false);
     }
-    Optional<Refused> objection = objection(node, answer);
-    boolean mustReincarnate = wasRemoved && answer.getIncarnation().isEmpty();
+    Optional<Refused> objection = objection(node, peer);
+    boolean mustReincarnate = wasRemoved && peer.incarnation().isEmpty();
     if (objection.isEmpty() && mustReincarnate) {
       objection =
           refuse(
@@ -93,31 +84,27 @@ final class JoinCheck {
               node.id()
                   + " was removed before, and has not restarted as a new incarnation yet. Check that it runs this release, and retry");
     }
-    return new Verdict(objection, answer.getIncarnation(), mustReincarnate && answer.getJoins());
+    return new Verdict(objection, peer.incarnation(), mustReincarnate && peer.phase().joins());
   }
 
-  private Optional<Refused> objection(NodeAddress node, BelongingResponse answer) {
-    if (!answer.getIncarnation().isEmpty()
-        && meta.get().featureLevel() < FeatureLevels.INCARNATIONS) {
+  private Optional<Refused> objection(NodeAddress node, PeerStatus peer) {
+    if (!peer.incarnation().isEmpty() && meta.get().featureLevel() < FeatureLevels.INCARNATIONS) {
       return notWaiting(node);
     }
     String own = meta.get().identity().map(ClusterIdentity::clusterId).orElse("");
-    if (!answer.getClusterId().isEmpty() && !answer.getClusterId().equals(own)) {
+    if (!peer.clusterId().isEmpty() && !peer.clusterId().equals(own)) {
       return refuse(
           "api",
           "%s has data from another cluster, %s. Check the address, or start it with a new node.data-dir"
-              .formatted(node.id(), answer.getClusterId()));
+              .formatted(node.id(), peer.clusterId()));
     }
-    return answer.getJoins() ? raftListens(node) : notWaiting(node);
+    return peer.phase().joins() ? raftListens(node) : notWaiting(node);
   }
 
   /** Whether a member responds at its API address, even with an error. */
   boolean responds(NodeAddress node) {
     return channels
-        .<BelongingResponse>call(
-            node.id(),
-            ticker.nanos() + MEMBER_WAIT.toNanos(),
-            (peer, observer) -> peer.belonging(BelongingRequest.getDefaultInstance(), observer))
+        .call(node.id(), ticker.nanos() + MEMBER_WAIT.toNanos(), Peers::knock)
         .handle((answer, failure) ->
             failure == null
                 || Status.fromThrowable(failure).getCode() == Status.Code.INVALID_ARGUMENT)
@@ -127,7 +114,7 @@ final class JoinCheck {
   /** What {@code node} says about its own state, if it answers. */
   Optional<String> detail(NodeAddress node) {
     return channels
-        .status(node, ticker.nanos() + MAX_WAIT.toNanos())
+        .status(node, ticker.nanos() + Peers.TIMEOUT.toNanos())
         .handle((answer, failure) -> Optional.ofNullable(answer))
         .join()
         .map(answer -> answer.getStatus().getDetail())
@@ -141,7 +128,7 @@ final class JoinCheck {
   private Optional<Refused> introduced(NodeAddress node) {
     String challenge = Introduction.challenge();
     Optional<String> said =
-        channels.introduction(node, challenge, ticker.nanos() + MAX_WAIT.toNanos()).join();
+        channels.introduction(node, challenge, ticker.nanos() + Peers.TIMEOUT.toNanos()).join();
     if (said.isEmpty()) {
       return refuse(
           "api",
@@ -209,7 +196,8 @@ final class JoinCheck {
     int port = Integer.parseInt(node.raft().substring(colon + 1));
     try (Socket socket = PeerChannels.socket()) {
       socket.connect(
-          HostResolver.SYSTEM.socketAddress(host, port, MAX_WAIT), (int) MAX_WAIT.toMillis());
+          HostResolver.SYSTEM.socketAddress(host, port, Peers.TIMEOUT),
+          (int) Peers.TIMEOUT.toMillis());
       return Optional.empty();
     } catch (IOException e) {
       return refuse("raft", "cannot connect to %s (%s)".formatted(node.raft(), e.getMessage()));

@@ -35,7 +35,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final MembershipChanges changes;
   private final Repairer repairer;
   private final MoveRecorder moves;
-  private final PlaceClaim claim;
+  private final OwnPlace place;
   private final Inquiry inquiry;
   private final ScheduledExecutorService thread;
   private final AtomicBoolean leaving = new AtomicBoolean();
@@ -63,14 +63,13 @@ public final class MembershipManager implements Membership, AutoCloseable {
             settings, identity, lifecycle, raft, view, channels, confirmer, alarms, thread, ticker);
     this.changes = new MembershipChanges(parts);
     this.repairer = new Repairer(parts, changes);
-    PeerWitness witness = new PeerWitness(parts);
-    this.moves = new MoveRecorder(parts, changes, repairer, witness);
-    this.inquiry = new Inquiry(parts, witness);
-    this.claim = new PlaceClaim(settings, lifecycle, channels, ticker);
+    this.inquiry = new Inquiry(parts);
+    this.moves = new MoveRecorder(parts, changes, repairer, inquiry);
+    this.place = new OwnPlace(parts, moves);
   }
 
-  PlaceClaim claim() {
-    return claim;
+  OwnPlace place() {
+    return place;
   }
 
   /** Called periodically; may block on the disk. */

@@ -6,6 +6,7 @@ import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.consensus.readindex.LeadershipConfirmer;
 import dev.stele.server.lifecycle.Lifecycle;
+import dev.stele.server.membership.Peers;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
@@ -26,4 +27,8 @@ record MembershipParts(
     LeadershipConfirmer confirmer,
     Alarms alarms,
     ScheduledExecutorService thread,
-    Ticker ticker) {}
+    Ticker ticker) {
+  Peers peers() {
+    return channels.peers();
+  }
+}

@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
-import dev.stele.proto.peer.v1.PeerAddress;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.MoveRules;
 import dev.stele.server.lifecycle.MoveRules.Instance;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Question;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
-import dev.stele.server.port.RaftIds;
 import dev.stele.server.port.Witness;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +31,6 @@ import org.slf4j.LoggerFactory;
  */
 final class MoveRecorder implements Moves {
   private static final Logger LOG = LoggerFactory.getLogger(MoveRecorder.class);
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
   private final MembershipParts parts;
   private final ClusterConfiguration cluster;
@@ -80,7 +77,7 @@ final class MoveRecorder implements Moves {
     CompletableFuture<Void> unused =
         ask(node, this::mayTakePart)
             .thenAcceptBothAsync(
-                ask(old.get(), answer -> takesPart(parts.raft(), answer)),
+                ask(old.get(), peer -> takesPart(parts.raft(), peer)),
                 (atNew, atOld) -> {
                   if (isWanted(node) && cluster.address(node.id()).equals(old)) {
                     decide(node, edited, objection(node, atNew, atOld, committed));
@@ -128,38 +125,26 @@ final class MoveRecorder implements Moves {
   }
 
   private CompletableFuture<Optional<Instance>> ask(
-      NodeAddress node, Predicate<BelongingResponse> counts) {
-    long deadlineNanos = parts.ticker().nanos() + ASK_TIMEOUT.toNanos();
-    // A malformed address fails the future too.
-    return CompletableFuture.completedFuture(node)
-        .thenCompose(
-            at -> parts.channels().configuration(at, BelongingRequest.newBuilder(), deadlineNanos))
+      NodeAddress node, Predicate<PeerStatus> counts) {
+    return parts
+        .peers()
+        .ask(node, Question.CheckIn.ANONYMOUS)
         .handle((answer, failure) ->
-            Optional.ofNullable(answer).filter(counts).map(MoveRecorder::instance));
+            Optional.ofNullable(answer)
+                .map(Answer::status)
+                .filter(counts)
+                .map(PeerStatus::instance));
   }
 
   /** A process without a log has no cluster id yet. */
-  boolean mayTakePart(BelongingResponse answer) {
-    return takesPart(parts.raft(), answer)
-        || (!answer.getAvoidsRaft() && answer.getLastIndex() < 0);
+  boolean mayTakePart(PeerStatus peer) {
+    return takesPart(parts.raft(), peer)
+        || (!peer.view().avoidsRaft() && peer.log().last().index() < 0);
   }
 
   /** Whether the process that has answered would vote in this node's cluster. */
-  static boolean takesPart(RatisNode raft, BelongingResponse answer) {
-    String clusterId =
-        answer.getClusterId().isEmpty() ? answer.getLogClusterId() : answer.getClusterId();
-    return !answer.getAvoidsRaft()
-        && OwnPlace.isSameHistory(raft, answer.toBuilder().setClusterId(clusterId).build());
-  }
-
-  static Instance instance(BelongingResponse answer) {
-    return new Instance(
-        RaftIds.of(answer.getMember(), answer.getIncarnation()),
-        decode(answer.getAddress()),
-        answer.getLastIndex());
-  }
-
-  static NodeAddress decode(PeerAddress node) {
-    return new NodeAddress(node.getId(), node.getApi(), node.getRaft());
+  static boolean takesPart(RatisNode raft, PeerStatus peer) {
+    String clusterId = peer.clusterId().isEmpty() ? peer.log().clusterId() : peer.clusterId();
+    return !peer.view().avoidsRaft() && OwnPlace.isSameHistory(raft, clusterId, peer.epoch());
   }
 }

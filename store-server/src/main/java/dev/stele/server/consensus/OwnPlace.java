@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
+import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.consensus.ratis.RatisNode;
-import dev.stele.server.consensus.readindex.ConfirmationChannels;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Event.Contact;
 import dev.stele.server.lifecycle.Lifecycle;
+import dev.stele.server.lifecycle.NonMember;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Peers;
+import dev.stele.server.membership.Question;
 import dev.stele.server.port.Leadership;
-import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
@@ -39,36 +43,35 @@ public final class OwnPlace {
    */
   private static final Duration QUERY_PERIOD_AFTER_STOP = Duration.ofSeconds(20);
 
-  /** Each question needs a new connection, which takes several round trips. */
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
-
+  private final ConsensusSettings settings;
   private final PeerIdentity identity;
   private final Lifecycle lifecycle;
   private final RatisNode raft;
-  private final ConfirmationChannels channels;
+  private final Peers peers;
   private final Ticker ticker;
   private final Moves moves;
   private final Map<NodeAddress, CompletableFuture<Void>> asked = new ConcurrentHashMap<>();
 
   /** The newest configuration from a peer. It may have members and moves that this node missed. */
-  private final AtomicReference<BelongingResponse> heard =
-      new AtomicReference<>(BelongingResponse.getDefaultInstance());
+  private final AtomicReference<Heard> heard = new AtomicReference<>(new Heard(0, List.of()));
+
+  private CompletableFuture<Void> claims = CompletableFuture.completedFuture(null);
+
+  /** From the answers to the last claim, because this node's settings may lack the leader. */
+  private volatile List<NodeAddress> claimTargets = List.of();
 
   private @Nullable Long stoppedNanos;
 
-  OwnPlace(
-      PeerIdentity identity,
-      Lifecycle lifecycle,
-      RatisNode raft,
-      Membership membership,
-      ConfirmationChannels channels,
-      Ticker ticker) {
-    this.identity = identity;
-    this.lifecycle = lifecycle;
-    this.raft = raft;
-    this.moves = membership.moves().orElseThrow();
-    this.channels = channels;
-    this.ticker = ticker;
+  private record Heard(long index, List<NodeAddress> nodes) {}
+
+  OwnPlace(MembershipParts parts, Moves moves) {
+    this.settings = parts.settings();
+    this.identity = parts.identity();
+    this.lifecycle = parts.lifecycle();
+    this.raft = parts.raft();
+    this.peers = parts.peers();
+    this.ticker = parts.ticker();
+    this.moves = moves;
   }
 
   /** Never blocks. */
@@ -121,9 +124,8 @@ public final class OwnPlace {
 
   private Stream<NodeAddress> heardNodes() {
     return Stream.of(heard.get())
-        .filter(it -> it.getConfigurationIndex() >= raft.cluster().members().index())
-        .flatMap(it -> it.getAddressesList().stream())
-        .map(MoveRecorder::decode);
+        .filter(it -> it.index() >= raft.cluster().members().index())
+        .flatMap(it -> it.nodes().stream());
   }
 
   private boolean isEdited() {
@@ -132,44 +134,39 @@ public final class OwnPlace {
 
   private CompletableFuture<Void> ask(NodeAddress node) {
     long ownIndex = raft.cluster().members().index();
-    BelongingRequest.Builder request =
-        BelongingRequest.newBuilder()
-            .setClusterId(raft.clusterId())
-            .setRaftId(identity.raftId())
-            .setAwaitsFounder(lifecycle.awaitsFounder(node.id()));
-    if (announces()) {
-      request
-          .setEdited(isEdited())
-          .getMovedToBuilder()
-          .setApi(moves.configured().api())
-          .setRaft(moves.configured().raft());
-    }
-    return channels
-        .configuration(node, request, ticker.nanos() + ASK_TIMEOUT.toNanos())
-        .thenAccept(answer -> {
-          if (isSameHistory(raft, answer)) {
-            peerAnswered(ownIndex, answer);
+    Question checkIn =
+        new Question.CheckIn(
+            raft.clusterId(), identity.raftId(), lifecycle.awaitsFounder(node.id()));
+    NodeAddress own = moves.configured();
+    CompletableFuture<Answer> answer =
+        announces()
+            ? peers.ask(node, checkIn, new Question.Move(own.api(), own.raft(), isEdited()))
+            : peers.ask(node, checkIn);
+    return answer
+        .thenApply(Answer::status)
+        .thenAccept(peer -> {
+          if (isSameHistory(raft, peer.clusterId(), peer.epoch())) {
+            peerAnswered(ownIndex, peer);
           }
         });
   }
 
-  private void peerAnswered(long ownIndex, BelongingResponse answer) {
+  private void peerAnswered(long ownIndex, PeerStatus peer) {
+    PeerStatus.Configuration listed = peer.configuration();
     lifecycle.report(
         new Event.Listed(
-            identity.raftId(),
-            ownIndex,
-            answer.getConfigurationIndex(),
-            answer.getNodesList(),
-            answer.getRaftIdsList()));
-    BelongingResponse before =
+            identity.raftId(), ownIndex, listed.index(), listed.nodes(), listed.raftIds()));
+    Heard before =
         heard.getAndUpdate(known ->
-            answer.getConfigurationIndex() > known.getConfigurationIndex() ? answer : known);
+            listed.index() > known.index()
+                ? new Heard(listed.index(), peer.view().addresses())
+                : known);
     Optional<NodeAddress> elsewhere =
         heardNodes()
             .filter(
                 node -> node.id().equals(identity.memberId()) && !node.equals(moves.configured()))
             .findAny();
-    if (elsewhere.isPresent() && answer.getConfigurationIndex() > before.getConfigurationIndex()) {
+    if (elsewhere.isPresent() && listed.index() > before.index()) {
       LOG.atInfo()
           .addKeyValue("node", identity.memberId())
           .log(
@@ -179,11 +176,68 @@ public final class OwnPlace {
     }
   }
 
-  static boolean isSameHistory(RatisNode raft, BelongingResponse answer) {
-    String clusterId = raft.clusterId();
+  static boolean isSameHistory(RatisNode raft, String clusterId, OptionalLong epoch) {
+    String own = raft.clusterId();
     // A node of an earlier release that stopped before its first flush knows only its group.
-    return (clusterId.isEmpty() || clusterId.equals(answer.getClusterId()))
-        && !(answer.hasEpoch() && raft.hasOtherEpoch(answer.getEpoch()));
+    return (own.isEmpty() || own.equals(clusterId))
+        && epoch.stream().noneMatch(raft::hasOtherEpoch);
+  }
+
+  /**
+   * At a node without data that no leader has reached: tells the peers where it runs, because the
+   * cluster may have other addresses for it. {@link Replacements} is the leader's side. Never
+   * blocks. For one thread.
+   */
+  public void claim() {
+    if (!claims.isDone()) {
+      return;
+    }
+    NodeAddress own = settings.self();
+    Question claim = new Question.Claim(settings.clusterName(), own.api(), own.raft());
+    // The leader may be another process with this node's id.
+    List<CompletableFuture<Optional<Answer>>> calls =
+        Stream.concat(settings.nodes().stream(), claimTargets.stream())
+            .filter(node -> !node.equals(own) && !node.api().isEmpty())
+            .distinct()
+            .map(node ->
+                peers.ask(node, claim).handle((answer, failure) -> Optional.ofNullable(answer)))
+            .toList();
+    claims =
+        CompletableFuture.allOf(calls.toArray(CompletableFuture[]::new))
+            .thenRun(
+                () -> claimAnswered(calls.stream().flatMap(it -> it.join().stream()).toList()));
+  }
+
+  private void claimAnswered(List<Answer> answers) {
+    Optional<PeerStatus> newest = PeerStatus.newest(answers.stream().map(Answer::status));
+    newest.ifPresent(it -> claimTargets = it.view().addresses());
+    Optional<Answer> fromLeader =
+        answers.stream().filter(it -> it.objection().isPresent()).findAny();
+    if (fromLeader.isPresent()) {
+      PeerStatus leader = fromLeader.get().status();
+      boolean isAbsent = leader.configuration().omits(settings.selfId());
+      report(leader, isAbsent ? NonMember.OBSTACLE : fromLeader.get().objection().orElseThrow());
+    } else if (answers.stream()
+        .noneMatch(it -> it.status().view().addresses().contains(settings.self()))) {
+      newest.filter(it -> it.view().hasLeader()).ifPresent(this::reportUnanswered);
+    }
+  }
+
+  private void reportUnanswered(PeerStatus peer) {
+    peer.addressOf(settings.selfId())
+        .ifPresent(old ->
+            report(
+                peer,
+                ("the cluster has another address for it, %s, and the leader has not answered"
+                        + " its request to change that. Check that this node can reach the"
+                        + " leader")
+                    .formatted(old.api())));
+  }
+
+  private void report(PeerStatus from, String obstacle) {
+    if (lifecycle.state().awaitsRepair()) {
+      lifecycle.report(new Event.Called(from.member(), Optional.of(obstacle), Optional.empty()));
+    }
   }
 
   /**

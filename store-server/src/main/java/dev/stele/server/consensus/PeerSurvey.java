@@ -2,8 +2,6 @@
 package dev.stele.server.consensus;
 
 import com.google.common.base.Throwables;
-import dev.stele.proto.peer.v1.BelongingResponse;
-import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
@@ -11,12 +9,14 @@ import dev.stele.server.lifecycle.SurveyAnswer;
 import dev.stele.server.lifecycle.SurveyAnswer.HasData;
 import dev.stele.server.lifecycle.SurveyAnswer.Refuses;
 import dev.stele.server.lifecycle.SurveyAnswer.Silent;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Question;
 import dev.stele.server.net.TlsProbe;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import io.grpc.Status;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -37,14 +37,10 @@ import org.jspecify.annotations.Nullable;
  * thread, which it blocks.
  */
 public final class PeerSurvey implements AutoCloseable {
-  /** Long enough for the first TLS handshake of a JVM on a busy machine. */
-  private static final Duration TIMEOUT = Duration.ofSeconds(5);
-
   private final String clusterName;
   private final String self;
   private final ConfirmationChannels channels;
   private final NodeTls tls;
-  private final Ticker ticker;
   private final Set<String> unreachable = ConcurrentHashMap.newKeySet();
 
   public PeerSurvey(String clusterName, PeerIdentity identity, NodeTls tls, Ticker ticker) {
@@ -53,7 +49,6 @@ public final class PeerSurvey implements AutoCloseable {
     this.channels =
         new ConfirmationChannels(identity, RaftDirectory.groupId(clusterName), ticker, tls);
     this.tls = tls;
-    this.ticker = ticker;
   }
 
   /**
@@ -62,10 +57,9 @@ public final class PeerSurvey implements AutoCloseable {
    */
   public SortedMap<String, SurveyAnswer> firstStart(List<NodeAddress> peers, String dataId)
       throws InterruptedException {
-    RejoinQuery query =
-        RejoinQuery.newBuilder().setCluster(clusterName).setFirstStart(dataId).build();
+    Question question = new Question.FirstStart(clusterName, dataId);
     SortedMap<String, SurveyAnswer> answers = new TreeMap<>();
-    ask(peers, query, answer -> read(answer) instanceof HasData peer && !peer.admits())
+    ask(peers, question, answer -> read(answer) instanceof HasData peer && !peer.admits())
         .forEach(reply ->
             answers.put(
                 reply.peer(),
@@ -73,11 +67,13 @@ public final class PeerSurvey implements AutoCloseable {
     return answers;
   }
 
-  private SurveyAnswer read(BelongingResponse answer) {
+  private SurveyAnswer read(Answer answer) {
+    PeerStatus peer = answer.status();
+    List<String> nodes = peer.configuration().nodes();
     // Earlier releases send only the last two.
-    return answer.getHasRun() || !answer.getClusterId().isEmpty() || answer.getNodesCount() > 0
-        ? new HasData(answer.getAdmitsFounder(), answer.getNodesList().contains(self))
-        : new SurveyAnswer.Empty(answer.getJoins());
+    return peer.phase().hasRun() || !peer.clusterId().isEmpty() || !nodes.isEmpty()
+        ? new HasData(answer.admitsFounder(), nodes.contains(self))
+        : new SurveyAnswer.Empty(peer.phase().joins());
   }
 
   /** Any status that a server has chosen, and a failed TLS handshake, show that something runs. */
@@ -96,7 +92,7 @@ public final class PeerSurvey implements AutoCloseable {
     };
   }
 
-  private record Reply(String peer, @Nullable BelongingResponse response, Status status) {}
+  private record Reply(String peer, @Nullable Answer response, Status status) {}
 
   /**
    * Asks the leader whether this node may set its data aside. Returns why not, or empty if it may.
@@ -105,21 +101,15 @@ public final class PeerSurvey implements AutoCloseable {
    */
   public Optional<String> objectionToSetAside(
       List<NodeAddress> nodes, String clusterId, boolean requested) throws InterruptedException {
-    RejoinQuery query =
-        RejoinQuery.newBuilder()
-            .setCluster(clusterName)
-            .setClusterId(clusterId)
-            .setSetAside(requested)
-            .build();
-    List<BelongingResponse> answers = askForConsent(nodes, query);
-    if (answers.stream().noneMatch(BelongingResponse::hasObjection)) {
+    Question question = new Question.SetAside(clusterName, clusterId, requested);
+    List<Answer> answers = askForConsent(nodes, question);
+    if (answers.stream().allMatch(answer -> answer.objection().isEmpty())) {
       // The leader may have moved or joined since this node's configuration.
-      answers = askForConsent(othersKnownTo(answers, nodes), query);
+      answers = askForConsent(othersKnownTo(answers, nodes), question);
     }
     String objection =
         answers.stream()
-            .filter(BelongingResponse::hasObjection)
-            .map(BelongingResponse::getObjection)
+            .flatMap(answer -> answer.objection().stream())
             .min(Comparator.comparing(String::length))
             .orElse(
                 ("none of %s is a leader that can repair it. Check that cluster.nodes lists the other"
@@ -129,28 +119,26 @@ public final class PeerSurvey implements AutoCloseable {
     return Optional.of(objection).filter(text -> !text.isEmpty());
   }
 
-  private List<BelongingResponse> askForConsent(List<NodeAddress> nodes, RejoinQuery query)
+  private List<Answer> askForConsent(List<NodeAddress> nodes, Question question)
       throws InterruptedException {
     if (nodes.isEmpty()) {
       return List.of();
     }
-    return ask(nodes, query, answer -> answer.hasObjection() && answer.getObjection().isEmpty())
+    return ask(nodes, question, answer -> answer.objection().filter(String::isEmpty).isPresent())
         .stream()
         .flatMap(reply -> Optional.ofNullable(reply.response()).stream())
         .toList();
   }
 
   /** The peers in the newest configuration of {@code answers} that {@code asked} lacks. */
-  private List<NodeAddress> othersKnownTo(
-      List<BelongingResponse> answers, List<NodeAddress> asked) {
-    return PlaceClaim.newest(answers).stream()
-        .flatMap(PlaceClaim::addresses)
+  private List<NodeAddress> othersKnownTo(List<Answer> answers, List<NodeAddress> asked) {
+    return PeerStatus.newest(answers.stream().map(Answer::status)).stream()
+        .flatMap(peer -> peer.view().addresses().stream())
         .filter(node -> !node.id().equals(self) && !node.api().isEmpty() && !asked.contains(node))
         .toList();
   }
 
-  private List<Reply> ask(
-      List<NodeAddress> nodes, RejoinQuery query, Predicate<BelongingResponse> isFinal)
+  private List<Reply> ask(List<NodeAddress> nodes, Question question, Predicate<Answer> isFinal)
       throws InterruptedException {
     if (tls.listensWithHttp()) {
       new TlsProbe(self, tls).run(nodes);
@@ -159,12 +147,12 @@ public final class PeerSurvey implements AutoCloseable {
     // failed is replaced, because gRPC would back off.
     channels.connect(nodes.stream().filter(node -> !unreachable.remove(node.id())).toList());
     channels.connect(nodes);
-    long deadlineNanos = ticker.nanos() + TIMEOUT.toNanos();
     BlockingQueue<Reply> arrived = new LinkedBlockingQueue<>();
     for (NodeAddress node : nodes) {
       CompletableFuture<Boolean> unused =
           channels
-              .rejoin(node, query, false, deadlineNanos)
+              .peers()
+              .ask(node, question)
               .handle((answer, failure) -> {
                 Status status = failure == null ? Status.OK : Status.fromThrowable(failure);
                 if (status.getCode() == Status.Code.UNAVAILABLE) {

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingResponse;
-import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.RepairRules;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Question;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
@@ -45,7 +47,7 @@ final class Repairer implements Membership.Repairs {
   private static final Logger LOG = LoggerFactory.getLogger(Repairer.class);
 
   private static final Duration EVERY = Duration.ofMillis(500);
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(3);
 
   /** A repair that takes longer is requested again, and continues. */
   private static final Duration REQUEST_TIME = Duration.ofHours(1);
@@ -132,50 +134,44 @@ final class Repairer implements Membership.Repairs {
       return;
     }
     Optional<String> missingQuorum = RepairRules.missingQuorum(node.id(), now);
-    RejoinQuery.Builder query =
-        RejoinQuery.newBuilder()
-            .setCluster(setup.settings().clusterName())
-            .setRepair(obstacle(false).or(() -> missingQuorum).orElse(""))
-            .setListedIncarnation(committedIncarnation(node.id()));
-    setup
-        .raft()
-        .meta()
-        .identity()
-        .ifPresent(own -> query.setClusterId(own.clusterId()).setEpoch(own.epoch()));
-    CompletableFuture<BelongingResponse> unused =
+    Optional<ClusterIdentity> history = setup.raft().meta().identity();
+    Question question =
+        new Question.Repair(
+            setup.settings().clusterName(),
+            history.map(ClusterIdentity::clusterId).orElse(""),
+            history.stream().mapToLong(ClusterIdentity::epoch).findAny(),
+            obstacle(false).or(() -> missingQuorum).orElse(""),
+            committedIncarnation(node.id()),
+            setup.lifecycle().awaitsFounder(node.id()));
+    CompletableFuture<PeerStatus> unused =
         setup
-            .channels()
-            .rejoin(
-                node,
-                query.build(),
-                setup.lifecycle().awaitsFounder(node.id()),
-                ticker.nanos() + ASK_TIMEOUT.toNanos())
+            .peers()
+            .ask(node, question)
+            .thenApply(Answer::status)
             .whenCompleteAsync(
-                (answer, failure) -> {
+                (peer, failure) -> {
                   asked.remove(node.id());
                   if (failure == null
-                      ? answer.getDeniesCaller()
+                      ? peer.view().deniesCaller()
                       : Status.fromThrowable(failure).getCode() == Status.Code.UNAUTHENTICATED) {
                     yieldTo(node.id());
                   }
                   if (failure == null
-                      && answer.getAwaitsRepair()
-                      && !claimsOther(node, answer, now)
+                      && peer.phase().awaitsRepair()
+                      && !claimsOther(node, peer, now)
                       && missingQuorum.isEmpty()
-                      && obstacle(answer.getFollowsSetAside()).isEmpty()) {
+                      && obstacle(peer.phase().followsSetAside()).isEmpty()) {
                     request(
-                        new Request(
-                            new Repair(node.id(), answer.getIncarnation()), Optional.empty()));
+                        new Request(new Repair(node.id(), peer.incarnation()), Optional.empty()));
                   }
                 },
                 setup.thread());
   }
 
   /** The old address can lead to a node whose settings have another. {@link Replacements} acts. */
-  private static boolean claimsOther(NodeAddress node, BelongingResponse answer, Situation now) {
+  private static boolean claimsOther(NodeAddress node, PeerStatus peer, Situation now) {
     return now.allowsUpdates()
-        && answer.hasAddress()
-        && !MoveRecorder.decode(answer.getAddress()).equals(node);
+        && peer.view().address().filter(own -> !own.equals(node)).isPresent();
   }
 
   /**
@@ -199,7 +195,8 @@ final class Repairer implements Membership.Repairs {
               .addKeyValue("node", now.self())
               .log("transferring leadership to {}, because {} refuses this node", id, refuser);
           CompletableFuture<Outcome> unused =
-              changes.change(new Membership.Transfer(id), ticker.nanos() + ASK_TIMEOUT.toNanos());
+              changes.change(
+                  new Membership.Transfer(id), ticker.nanos() + TRANSFER_TIMEOUT.toNanos());
         });
   }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
-import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
 import dev.stele.server.lifecycle.MembershipPlan.Situation;
 import dev.stele.server.lifecycle.MoveRules.Instance;
 import dev.stele.server.lifecycle.RepairRules;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.Question;
 import dev.stele.server.port.Membership.Repair;
 import dev.stele.server.port.NodeAddress;
 import io.grpc.Status;
@@ -26,7 +26,6 @@ import org.slf4j.LoggerFactory;
  */
 final class Replacements {
   private static final Logger LOG = LoggerFactory.getLogger(Replacements.class);
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
   /** A pause or a fast restart must not cost a member its place while a duplicate waits for it. */
   private static final Duration SILENCE = Duration.ofSeconds(10);
@@ -75,23 +74,19 @@ final class Replacements {
             .orElse("the leader is checking its new address, " + node.api()));
   }
 
-  private record Answers(BelongingResponse atNew, Optional<Instance> atOld) {}
+  private record Answers(PeerStatus atNew, Optional<Instance> atOld) {}
 
-  /** The process may be of another Raft group, which only a rejoin query ignores. */
-  private CompletableFuture<BelongingResponse> ask(NodeAddress node) {
-    BelongingRequest.Builder request =
-        BelongingRequest.newBuilder()
-            .setRejoin(RejoinQuery.newBuilder().setCluster(parts.settings().clusterName()));
-    long deadlineNanos = parts.ticker().nanos() + ASK_TIMEOUT.toNanos();
-    // A malformed address fails the future too.
-    return CompletableFuture.completedFuture(node)
-        .thenCompose(at -> parts.channels().configuration(at, request, deadlineNanos));
+  private CompletableFuture<PeerStatus> ask(NodeAddress node) {
+    return parts
+        .peers()
+        .ask(node, new Question.Identify(parts.settings().clusterName()))
+        .thenApply(Answer::status);
   }
 
   private CompletableFuture<Optional<Instance>> rival(NodeAddress old) {
     return ask(old)
         .handle((answer, failure) ->
-            Optional.ofNullable(answer).filter(moves::mayTakePart).map(MoveRecorder::instance));
+            Optional.ofNullable(answer).filter(moves::mayTakePart).map(PeerStatus::instance));
   }
 
   private static String unreached(NodeAddress node, Throwable failure) {
@@ -102,7 +97,7 @@ final class Replacements {
 
   /** Returns the obstacle, which is empty once the leader acts. */
   private String decide(NodeAddress node, Answers answers) {
-    Instance claimant = MoveRecorder.instance(answers.atNew());
+    Instance claimant = answers.atNew().instance();
     if (!claimant.address().equals(node)) {
       return "its new address, %s, leads to another process. Check its own entry in cluster.nodes"
           .formatted(node.api());
@@ -118,11 +113,11 @@ final class Replacements {
       moves.announced(node, answers.atOld().isEmpty());
       return "";
     }
-    if (!answers.atNew().getAwaitsRepair()) {
+    if (!answers.atNew().phase().awaitsRepair()) {
       return "it does not ask for a repair";
     }
-    Repair repair = new Repair(node.id(), answers.atNew().getIncarnation());
-    return repairer.requestAt(repair, node, answers.atNew().getFollowsSetAside()).orElse("");
+    Repair repair = new Repair(node.id(), answers.atNew().incarnation());
+    return repairer.requestAt(repair, node, answers.atNew().phase().followsSetAside()).orElse("");
   }
 
   private Optional<String> tooEarly(NodeAddress node) {

@@ -1,16 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.peer;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
-import dev.stele.proto.peer.v1.PeerAddress;
-import dev.stele.proto.peer.v1.RejoinQuery;
-import dev.stele.proto.peer.v1.Sighting;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Founding;
 import dev.stele.server.lifecycle.Lifecycle;
 import dev.stele.server.lifecycle.State;
+import dev.stele.server.membership.Answer;
+import dev.stele.server.membership.Answer.CallBack;
+import dev.stele.server.membership.PeerStatus;
+import dev.stele.server.membership.PeerStatus.Configuration;
+import dev.stele.server.membership.PeerStatus.Log;
+import dev.stele.server.membership.PeerStatus.Phase;
+import dev.stele.server.membership.PeerStatus.View;
+import dev.stele.server.membership.Question;
+import dev.stele.server.membership.Request;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
@@ -20,9 +27,9 @@ import dev.stele.server.port.RaftIds;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Witness;
 import dev.stele.server.request.Call;
-import dev.stele.server.request.CallResult;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -32,146 +39,140 @@ final class BelongingAnswer {
 
   private final ServerContext context;
   private final Call call;
+  private final Request request;
   private final Membership membership;
   private final Lifecycle lifecycle;
-  private final BelongingResponse.Builder response = BelongingResponse.newBuilder();
+  private final String caller;
+  private final boolean isSameGroup;
 
-  BelongingAnswer(ServerContext context, Call call) {
+  /** From before any question has taken effect. */
+  private final PeerStatus status;
+
+  BelongingAnswer(ServerContext context, Call call, Request request) {
     this.context = context;
     this.call = call;
+    this.request = request;
     this.membership = context.membership();
     this.lifecycle = context.lifecycle();
+    this.caller = call.source().peer().orElseThrow();
+    this.isSameGroup = request.groupId().equals(context.peerQueries().groupId());
+    this.status = describe();
   }
 
-  CompletableFuture<CallResult<BelongingResponse>> to(BelongingRequest request) {
-    Optional<Membership.Repairs> repairs = membership.repairs();
-    describe();
-    membership.moves().ifPresent(moves -> locate(moves, request));
-    if (request.hasRejoin() && repairs.isPresent()) {
-      return answer(request, repairs.get())
-          .thenApply(complete -> new CallResult.Given<>(complete.build()));
+  CompletableFuture<Answer> answer() {
+    Answer plain = Answer.of(status);
+    CompletableFuture<Answer> answer = completedFuture(plain);
+    for (Question question : request.questions()) {
+      if (question instanceof Question.Rejoin rejoin) {
+        checkCluster(rejoin.cluster());
+      }
+      switch (question) {
+        case Question.FirstStart it ->
+            answer =
+                repairs().admitsFounder(caller, it.dataId()).thenApply(plain::withAdmitsFounder);
+        case Question.SetAside it -> {
+          if (leads()) {
+            answer = consent(it).thenApply(plain::withObjection);
+          }
+        }
+        case Question.Claim it ->
+            answer = completedFuture(claimed(it).map(plain::withObjection).orElse(plain));
+        case Question.Inquire it ->
+            answer = callBack(it).map(found -> found.thenApply(plain::withCallBack)).orElse(answer);
+        case Question.Repair it -> offeredRepair(it);
+        case Question.CheckIn it -> checkedIn(it);
+        case Question.Invite it -> invited(it);
+        case Question.Move it -> moved(it);
+        case Question.Identify _, Question.Status _ -> {}
+      }
     }
-    String caller = call.source().peer().orElseThrow();
+    // This check is last, because some questions have an effect across groups.
+    if (request.needsSameGroup()) {
+      PeerService.checkGroup(context, request.groupId());
+    }
+    return answer;
+  }
+
+  private Membership.Repairs repairs() {
+    return membership.repairs().orElseThrow();
+  }
+
+  private boolean leads() {
+    return context.leadership().standing().ready();
+  }
+
+  private void checkCluster(String cluster) {
+    String own = repairs().clusterName();
+    if (!cluster.equals(own)) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD, "cluster", "cluster.name is " + own + ", not " + cluster);
+    }
+  }
+
+  /** Returns the objection, which is empty after a successful quorum check. */
+  private CompletableFuture<String> consent(Question.SetAside question) {
+    String theirs = question.clusterId();
+    Optional<String> objection =
+        theirs.isEmpty() || theirs.equals(status.clusterId())
+            ? repairs().objectionToSetAside(caller, question.requested())
+            : Optional.of(
+                "the leader has the data of another cluster (docs/operations/disaster-recovery.md)");
+    if (objection.isPresent()) {
+      return completedFuture(objection.get());
+    }
+    return context
+        .peerQueries()
+        .confirmedIndex(call.deadlineNanos())
+        .thenApply(answer -> answer instanceof PeerQueries.NotConfirmed no ? no.message() : "");
+  }
+
+  private Optional<String> claimed(Question.Claim claim) {
+    if (status.configuration().omits(caller) && leads()) {
+      return Optional.of(caller + " is not in the cluster");
+    }
+    if (!status.view().deniesCaller()) {
+      NodeAddress node = new NodeAddress(caller, claim.api(), claim.raft());
+      return membership.moves().flatMap(moves -> moves.claimed(node));
+    }
+    return leads()
+        ? Optional.of("the cluster denies its certificate. See `stele auth allow`")
+        : Optional.empty();
+  }
+
+  private void offeredRepair(Question.Repair repair) {
+    called(repair.clusterId(), repair.awaitsFounder(), Optional.of(repair.obstacle()));
+    if (!repair.listedIncarnation().isEmpty()
+        && status.incarnation().isEmpty()
+        && isSameHistory(repair)) {
+      lifecycle.report(new Event.Superseded(status.phase().hasRun()));
+    }
+  }
+
+  private boolean isSameHistory(Question.Repair repair) {
+    // A node that awaits its epoch may belong to a later restore of the same file.
+    return isSameGroup
+        && !context.store().meta().awaitsEpoch()
+        && (status.clusterId().isEmpty() || status.clusterId().equals(repair.clusterId()))
+        && (status.epoch().isEmpty()
+            || repair.epoch().isEmpty()
+            || status.epoch().equals(repair.epoch()));
+  }
+
+  /** Also counts from another group, because a restored cluster has a new one. */
+  private void checkedIn(Question.CheckIn checkIn) {
     // Up to release 1.1.0, a node that has moved calls its own old address.
-    if (request.getCluster().isEmpty()
-        && !request.hasProcess()
-        && !caller.equals(context.selfId())) {
-      // Before the group is checked, because a restored cluster has another one.
-      called(request, request.getClusterId(), Optional.empty());
-    }
-    boolean isOther = !request.getGroupId().equals(context.peerQueries().groupId());
-    if (isOther && membership.comesTo(request.getGroupId(), request.getCluster())) {
-      throw new RefusedException(Reason.NO_QUORUM, "", "goes over to that group: ask again");
-    }
-    if (isOther && request.getProcess() != 0 && lifecycle.state().usesRaft()) {
-      membership.moves().ifPresent(moves -> moves.witness().refusedOtherGroup(caller));
-    }
-    PeerService.checkGroup(context, request.getGroupId());
-    if (!request.getCluster().isEmpty() && !request.getReplaces()) {
-      lifecycle.report(request.getWasRemoved() ? new Event.InvitedBack() : new Event.Invited());
-    }
-    if (request.hasMovedTo() && !response.getDeniesCaller()) {
-      NodeAddress node = movedTo(request, caller);
-      membership.moves().ifPresent(moves -> moves.announced(node, request.getEdited()));
-    }
-    return callBack(request, caller).thenApply(done -> new CallResult.Given<>(response.build()));
-  }
-
-  private CompletableFuture<?> callBack(BelongingRequest request, String caller) {
-    String raftId = request.getRaftId();
-    Optional<Moves> moves = membership.moves();
-    if (request.getProcess() == 0
-        || moves.isEmpty()
-        || response.getDeniesCaller()
-        || !RaftIds.node(raftId).equals(caller)
-        || membership.repairs().filter(it -> it.raftIds().contains(raftId)).isEmpty()) {
-      return CompletableFuture.completedFuture(true);
-    }
-    return moves
-        .get()
-        .witness()
-        .callBack(raftId, request.getProcess(), request.getSuspectAt())
-        .thenAccept(found ->
-            response.setCallBack(
-                found.map(BelongingAnswer::encode).orElse(Sighting.getDefaultInstance())));
-  }
-
-  private static NodeAddress movedTo(BelongingRequest request, String caller) {
-    return new NodeAddress(caller, request.getMovedTo().getApi(), request.getMovedTo().getRaft());
-  }
-
-  private void claimed(NodeAddress node) {
-    boolean isAbsent = response.getNodesCount() > 0 && !response.getNodesList().contains(node.id());
-    if (isAbsent && context.leadership().standing().ready()) {
-      response.setObjection(node.id() + " is not in the cluster");
-    } else if (!response.getDeniesCaller()) {
-      membership.moves().flatMap(moves -> moves.claimed(node)).ifPresent(response::setObjection);
-    } else if (context.leadership().standing().ready()) {
-      response.setObjection("the cluster denies its certificate. See `stele auth allow`");
+    if (!caller.equals(context.selfId())) {
+      called(checkIn.clusterId(), checkIn.awaitsFounder(), Optional.empty());
     }
   }
 
-  private void locate(Moves moves, BelongingRequest request) {
-    response
-        .setAddress(encode(moves.configured()))
-        .addAllAddresses(context.nodes().stream().map(BelongingAnswer::encode).toList())
-        .setLogClusterId(moves.clusterId())
-        .setHasLeader(
-            context.leadership().standing().leader().isPresent()
-                && context.leadership().standing().contactAgeMillis() < LEADER_SILENCE_MILLIS)
-        .setAvoidsRaft(!lifecycle.state().usesRaft());
-    testify(moves.witness(), request.getRaftId());
-    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
-      response.setDeniesCaller(snapshot.permissions().isDenied(call.caller().principal()));
-    }
-  }
-
-  /** Raft closes its log before the node stops serving. No index may stand for an unknown one. */
-  private void testify(Witness witness, String raftId) {
-    try {
-      LogPosition committed = witness.committed();
-      LogPosition acknowledged = witness.committedBy(raftId);
-      Witness.Participant own = witness.own();
-      response
-          .setProcess(own.id())
-          .setLastIndex(own.last().index())
-          .setLastTerm(own.last().term())
-          .setVoters(witness.voters())
-          .setCommit(committed.index())
-          .setCommitTerm(committed.term())
-          .setCallerCommit(acknowledged.index())
-          .setCallerCommitTerm(acknowledged.term());
-    } catch (IllegalStateException closed) {
-      throw new RefusedException(Reason.NO_QUORUM, "", "has closed its log: ask again");
-    }
-  }
-
-  private static Sighting encode(Witness.Participant found) {
-    return Sighting.newBuilder()
-        .setResponded(true)
-        .setProcess(found.id())
-        .setLastTerm(found.last().term())
-        .setLastIndex(found.last().index())
-        .build();
-  }
-
-  private static PeerAddress encode(NodeAddress node) {
-    return PeerAddress.newBuilder()
-        .setId(node.id())
-        .setApi(node.api())
-        .setRaft(node.raft())
-        .build();
-  }
-
-  private void called(BelongingRequest request, String clusterId, Optional<String> obstacle) {
-    String caller = call.source().peer().orElseThrow();
-    String own = response.getClusterId();
+  private void called(String clusterId, boolean awaitsFounder, Optional<String> obstacle) {
+    String own = status.clusterId();
     Optional<Event.Stranger> stranger =
         clusterId.isEmpty() || own.isEmpty() || clusterId.equals(own)
             ? Optional.empty()
             : Optional.of(
-                lifecycle.stranger(
-                    caller, context.node(caller).isPresent(), request.getAwaitsFounder()));
+                lifecycle.stranger(caller, context.node(caller).isPresent(), awaitsFounder));
     Event.Called called = new Event.Called(caller, obstacle, stranger);
     lifecycle.report(called);
     if (context.nodes().size() == 1) {
@@ -179,92 +180,104 @@ final class BelongingAnswer {
     }
   }
 
-  private boolean isSameHistory(BelongingRequest request) {
-    String own = response.getClusterId();
-    RejoinQuery query = request.getRejoin();
-    // A node that awaits its epoch may belong to a later restore of the same file.
-    return request.getGroupId().equals(context.peerQueries().groupId())
-        && !context.store().meta().awaitsEpoch()
-        && (own.isEmpty() || own.equals(query.getClusterId()))
-        && (!response.hasEpoch() || !query.hasEpoch() || response.getEpoch() == query.getEpoch());
+  private void invited(Question.Invite invite) {
+    if (!isSameGroup && membership.comesTo(request.groupId(), invite.cluster())) {
+      throw new RefusedException(Reason.NO_QUORUM, "", "goes over to that group: ask again");
+    }
+    if (isSameGroup && !invite.replaces()) {
+      lifecycle.report(invite.wasRemoved() ? new Event.InvitedBack() : new Event.Invited());
+    }
   }
 
-  private void describe() {
+  private void moved(Question.Move move) {
+    if (isSameGroup && !status.view().deniesCaller()) {
+      NodeAddress node = new NodeAddress(caller, move.api(), move.raft());
+      membership.moves().ifPresent(moves -> moves.announced(node, move.edited()));
+    }
+  }
+
+  /** Empty if this node does not call the inquirer back. */
+  private Optional<CompletableFuture<CallBack>> callBack(Question.Inquire inquiry) {
+    Optional<Witness> witness = membership.moves().map(Moves::witness);
+    if (!isSameGroup) {
+      if (lifecycle.state().usesRaft()) {
+        witness.ifPresent(it -> it.refusedOtherGroup(caller));
+      }
+      return Optional.empty();
+    }
+    String raftId = inquiry.raftId();
+    if (status.view().deniesCaller()
+        || !RaftIds.node(raftId).equals(caller)
+        || membership.repairs().filter(it -> it.raftIds().contains(raftId)).isEmpty()) {
+      return Optional.empty();
+    }
+    return witness.map(it ->
+        it.callBack(raftId, inquiry.process(), inquiry.suspectAt())
+            .thenApply(found ->
+                found
+                    .map(process -> new CallBack(true, process.id(), process.last()))
+                    .orElse(CallBack.NOBODY)));
+  }
+
+  private PeerStatus describe() {
     String incarnation = context.identity().incarnation();
     Membership.Members members = membership.members();
-    response
-        .setMember(context.selfId())
-        .setJoins(membership.isNewcomer())
-        .setIncarnation(incarnation)
-        .setHasRun(
+    Phase phase =
+        new Phase(
+            membership.isNewcomer(),
             members.index() >= 0
                 || context.store().applied().index() >= 0
-                || !incarnation.isEmpty())
-        .setAwaitsRepair(lifecycle.state().awaitsRepair())
-        .setFollowsSetAside(lifecycle.keepsData());
-    context
-        .store()
-        .meta()
-        .identity()
-        .ifPresent(own -> response.setClusterId(own.clusterId()).setEpoch(own.epoch()));
+                || !incarnation.isEmpty(),
+            lifecycle.state().awaitsRepair(),
+            lifecycle.keepsData());
+    Optional<ClusterIdentity> history = context.store().meta().identity();
+    return new PeerStatus(
+        context.selfId(),
+        incarnation,
+        history.map(ClusterIdentity::clusterId).orElse(""),
+        history.stream().mapToLong(ClusterIdentity::epoch).findAny(),
+        phase,
+        configuration(members),
+        membership.moves().map(this::view).orElse(View.NONE),
+        membership.moves().map(this::log).orElse(Log.NONE));
+  }
+
+  private Configuration configuration(Membership.Members members) {
     // The configuration of another history would tell the caller that it was removed.
-    if (members.committed()
-        && members.index() >= 0
-        && !(lifecycle.state() instanceof State.Quarantined)) {
-      response.setConfigurationIndex(members.index());
-      context.nodes().forEach(node -> response.addNodes(node.id()));
-      membership.repairs().ifPresent(repairs -> response.addAllRaftIds(repairs.raftIds()));
+    if (!members.committed()
+        || members.index() < 0
+        || lifecycle.state() instanceof State.Quarantined) {
+      return Configuration.NONE;
+    }
+    return new Configuration(
+        members.index(),
+        context.nodes().stream().map(NodeAddress::id).toList(),
+        membership.repairs().map(it -> List.copyOf(it.raftIds())).orElse(List.of()));
+  }
+
+  private View view(Moves moves) {
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      return new View(
+          Optional.of(moves.configured()),
+          context.nodes(),
+          context.leadership().standing().leader().isPresent()
+              && context.leadership().standing().contactAgeMillis() < LEADER_SILENCE_MILLIS,
+          !lifecycle.state().usesRaft(),
+          snapshot.permissions().isDenied(call.caller().principal()));
     }
   }
 
-  private CompletableFuture<BelongingResponse.Builder> answer(
-      BelongingRequest request, Membership.Repairs repairs) {
-    RejoinQuery query = request.getRejoin();
-    if (!query.getCluster().equals(repairs.clusterName())) {
-      throw new RefusedException(
-          Reason.INVALID_FIELD,
-          "cluster",
-          "cluster.name is " + repairs.clusterName() + ", not " + query.getCluster());
+  /** Raft closes its log before the node stops serving. No index may stand for an unknown one. */
+  private Log log(Moves moves) {
+    String clusterId = moves.clusterId();
+    Witness witness = moves.witness();
+    try {
+      LogPosition committed = witness.committed();
+      LogPosition acknowledged = witness.committedBy(request.raftId());
+      Witness.Participant own = witness.own();
+      return new Log(clusterId, own.id(), witness.voters(), own.last(), committed, acknowledged);
+    } catch (IllegalStateException closed) {
+      throw new RefusedException(Reason.NO_QUORUM, "", "has closed its log: ask again");
     }
-    String caller = call.source().peer().orElseThrow();
-    if (query.hasFirstStart()) {
-      return repairs
-          .admitsFounder(caller, query.getFirstStart())
-          .thenApply(response::setAdmitsFounder);
-    }
-    if (query.hasSetAside() && context.leadership().standing().ready()) {
-      return consent(query, repairs, caller);
-    }
-    if (request.hasMovedTo()) {
-      claimed(movedTo(request, caller));
-    }
-    if (query.hasRepair()) {
-      called(request, query.getClusterId(), Optional.of(query.getRepair()));
-      if (!query.getListedIncarnation().isEmpty()
-          && response.getIncarnation().isEmpty()
-          && isSameHistory(request)) {
-        lifecycle.report(new Event.Superseded(response.getHasRun()));
-      }
-    }
-    return CompletableFuture.completedFuture(response);
-  }
-
-  private CompletableFuture<BelongingResponse.Builder> consent(
-      RejoinQuery query, Membership.Repairs repairs, String caller) {
-    String theirs = query.getClusterId();
-    Optional<String> objection =
-        theirs.isEmpty() || theirs.equals(response.getClusterId())
-            ? repairs.objectionToSetAside(caller, query.getSetAside())
-            : Optional.of(
-                "the leader has the data of another cluster (docs/operations/disaster-recovery.md)");
-    if (objection.isPresent()) {
-      return CompletableFuture.completedFuture(response.setObjection(objection.get()));
-    }
-    return context
-        .peerQueries()
-        .confirmedIndex(call.deadlineNanos())
-        .thenApply(answer ->
-            response.setObjection(
-                answer instanceof PeerQueries.NotConfirmed no ? no.message() : ""));
   }
 }

@@ -15,6 +15,8 @@ import dev.stele.proto.peer.v1.WatchersRequest;
 import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.membership.QuestionCodec;
+import dev.stele.server.membership.Request;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.request.Call;
@@ -132,10 +134,13 @@ public final class PeerService {
     };
   }
 
-  /** Returns the cluster that this node belongs to, and that cluster's nodes. */
+  /** Answers a peer's questions about membership. */
   public CompletableFuture<CallResult<BelongingResponse>> belonging(
       Call call, BelongingRequest request) {
-    return new BelongingAnswer(context, call).to(request);
+    Request decoded = QuestionCodec.decode(request, context.membership().repairs().isPresent());
+    return new BelongingAnswer(context, call, decoded)
+        .answer()
+        .thenApply(answer -> new CallResult.Given<>(QuestionCodec.encode(answer)));
   }
 
   /** Returns the progress of this node's named watchers, once there is an update for the caller. */

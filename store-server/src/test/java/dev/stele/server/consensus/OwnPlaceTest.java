@@ -3,7 +3,6 @@ package dev.stele.server.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.consensus.ratis.RestoredLog;
 import dev.stele.server.consensus.ratis.TestCluster;
@@ -15,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -48,9 +48,7 @@ final class OwnPlaceTest {
   }
 
   private static boolean trusts(TestNode node, long epoch) {
-    BelongingResponse answer =
-        BelongingResponse.newBuilder().setClusterId(CLUSTER).setEpoch(epoch).build();
-    return OwnPlace.isSameHistory(node.consensus.raft(), answer);
+    return OwnPlace.isSameHistory(node.consensus.raft(), CLUSTER, OptionalLong.of(epoch));
   }
 
   private static void restore(TestNode node) throws IOException {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.readindex;
 
-import dev.stele.proto.peer.v1.BelongingRequest;
-import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmTermResponse;
 import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
@@ -11,12 +9,13 @@ import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.peer.v1.PeerGrpc.PeerStub;
-import dev.stele.proto.peer.v1.RejoinQuery;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQueries;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.membership.PeerLinks;
+import dev.stele.server.membership.Peers;
 import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Membership.Nodes;
@@ -51,7 +50,8 @@ import org.jspecify.annotations.Nullable;
  * One channel to each peer's API listener, for quorum checks and followers' ReadIndex requests. Any
  * thread; only {@link #close} blocks.
  */
-public final class ConfirmationChannels implements TermQueries, LeaderQueries, AutoCloseable {
+public final class ConfirmationChannels
+    implements TermQueries, LeaderQueries, PeerLinks, AutoCloseable {
   private static final Metadata.Key<String> INTRODUCTION =
       Metadata.Key.of(Introduction.ANSWER_HEADER, Metadata.ASCII_STRING_MARSHALLER);
 
@@ -174,7 +174,12 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
     return vote.map(PeerHeaders::vote).map(peer::withInterceptors).orElse(peer);
   }
 
-  /** Calls a node of the cluster. The future fails if there is no response by the deadline. */
+  /** Asks questions about membership over these channels. */
+  public Peers peers() {
+    return new Peers(this, groupId, ticker);
+  }
+
+  @Override
   public <R> CompletableFuture<R> call(
       String member, long deadlineNanos, BiConsumer<PeerStub, StreamObserver<R>> call) {
     PeerLink link = link(member);
@@ -182,6 +187,21 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
         ? CompletableFuture.failedFuture(
             new IllegalStateException("the address of " + member + " is unknown"))
         : link.call(deadlineNanos, call::accept);
+  }
+
+  @Override
+  public <R> CompletableFuture<R> callOnce(
+      NodeAddress node, long deadlineNanos, BiConsumer<PeerStub, StreamObserver<R>> call) {
+    return once(link(node), deadlineNanos, call::accept);
+  }
+
+  @Override
+  public <R> CompletableFuture<R> callAnyway(
+      NodeAddress node, long deadlineNanos, BiConsumer<PeerStub, StreamObserver<R>> call) {
+    PeerLink known = link(node.id());
+    return known == null
+        ? callOnce(node, deadlineNanos, call)
+        : known.call(deadlineNanos, call::accept);
   }
 
   private static IndexAnswer indexAnswer(
@@ -203,56 +223,6 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   }
 
   /**
-   * Asks a member for its configuration. Fails when the node can't be reached, is another one, or
-   * has another secret or Raft group.
-   */
-  public CompletableFuture<BelongingResponse> configuration(
-      NodeAddress node, BelongingRequest.Builder request, long deadlineNanos) {
-    return once(link(node), request.setGroupId(groupId).build(), deadlineNanos);
-  }
-
-  /** Asks a member over the connection that reads use, without any effect on its lifecycle. */
-  public CompletableFuture<BelongingResponse> inquire(
-      String member, BelongingRequest.Builder request, long deadlineNanos) {
-    BelongingRequest built = request.setGroupId(groupId).setProcess(request.getProcess()).build();
-    return call(member, deadlineNanos, (peer, observer) -> peer.belonging(built, observer));
-  }
-
-  /**
-   * Asks a node that is about to be added to the cluster with the name {@code cluster}. If
-   * necessary the node then changes to this cluster's Raft group, and can't be reached until it
-   * has.
-   *
-   * @param replaces whether the configuration has an earlier incarnation of it
-   */
-  public CompletableFuture<BelongingResponse> belonging(
-      NodeAddress node, String cluster, boolean replaces, boolean wasRemoved, long deadlineNanos) {
-    BelongingRequest request =
-        BelongingRequest.newBuilder()
-            .setGroupId(groupId)
-            .setCluster(cluster)
-            .setReplaces(replaces)
-            .setWasRemoved(wasRemoved)
-            .build();
-    return once(link(node), request, deadlineNanos);
-  }
-
-  /** Asks a question about a node without data. */
-  public CompletableFuture<BelongingResponse> rejoin(
-      NodeAddress node, RejoinQuery query, boolean awaitsFounder, long deadlineNanos) {
-    BelongingRequest request =
-        BelongingRequest.newBuilder()
-            .setGroupId(groupId)
-            .setRejoin(query)
-            .setAwaitsFounder(awaitsFounder)
-            .build();
-    PeerLink known = link(node.id());
-    return known == null
-        ? once(link(node), request, deadlineNanos)
-        : known.call(deadlineNanos, (peer, observer) -> peer.belonging(request, observer));
-  }
-
-  /**
    * Asks the process at the address of {@code node} to introduce itself, and sends it nothing but
    * {@code challenge}. Empty if the process does not support this request; fails if it is
    * unreachable.
@@ -260,7 +230,7 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   public CompletableFuture<Optional<String>> introduction(
       NodeAddress node, String challenge, long deadlineNanos) {
     PeerLink stranger = new PeerLink(channels, node, tls, PeerHeaders.challenge(challenge), ticker);
-    return once(stranger, BelongingRequest.getDefaultInstance(), deadlineNanos)
+    return once(stranger, deadlineNanos, Peers::knock)
         .handle((answer, failure) -> {
           Status status = failure == null ? Status.OK : Status.fromThrowable(failure);
           if (failure != null && status.getCode() != Status.Code.UNAUTHENTICATED) {
@@ -282,20 +252,16 @@ public final class ConfirmationChannels implements TermQueries, LeaderQueries, A
   /** Asks a node for its status. It need not be in the configuration yet. */
   public CompletableFuture<NodeResponse> status(NodeAddress node, long deadlineNanos) {
     NodeRequest request = NodeRequest.newBuilder().setGroupId(groupId).build();
-    PeerLink link = link(node);
-    return link.<NodeResponse>call(deadlineNanos, (peer, observer) -> peer.node(request, observer))
-        .whenComplete((answer, failure) -> link.drop());
+    return callOnce(node, deadlineNanos, (peer, observer) -> peer.node(request, observer));
   }
 
   private PeerLink link(NodeAddress node) {
     return new PeerLink(channels, node, tls, PeerHeaders.of(identity, node.id()), ticker);
   }
 
-  private static CompletableFuture<BelongingResponse> once(
-      PeerLink link, BelongingRequest request, long deadlineNanos) {
-    return link.<BelongingResponse>call(
-            deadlineNanos, (peer, observer) -> peer.belonging(request, observer))
-        .whenComplete((answer, failure) -> link.drop());
+  private static <R> CompletableFuture<R> once(
+      PeerLink link, long deadlineNanos, PeerLink.Call<R> call) {
+    return link.call(deadlineNanos, call).whenComplete((answer, failure) -> link.drop());
   }
 
   /** Closes all connections; requests in flight fail. Idempotent. */

@@ -354,7 +354,7 @@ final class DriverModel {
     }
   }
 
-  /** {@code PlaceClaim}. */
+  /** {@code OwnPlace.claim}. */
   private void claimPlace() {
     for (int leader = 0; leader < world.nodes.length; leader++) {
       if (world.nodes[leader].leads() && !world.finds(leader, self) && locates(leader)) {
