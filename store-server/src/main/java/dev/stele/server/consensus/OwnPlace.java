@@ -7,7 +7,6 @@ import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.lifecycle.Event;
 import dev.stele.server.lifecycle.Event.Contact;
 import dev.stele.server.lifecycle.Lifecycle;
-import dev.stele.server.lifecycle.NonMember;
 import dev.stele.server.membership.Answer;
 import dev.stele.server.membership.PeerStatus;
 import dev.stele.server.membership.Peers;
@@ -215,8 +214,11 @@ public final class OwnPlace {
         answers.stream().filter(it -> it.objection().isPresent()).findAny();
     if (fromLeader.isPresent()) {
       PeerStatus leader = fromLeader.get().status();
-      boolean isAbsent = leader.configuration().omits(settings.selfId());
-      report(leader, isAbsent ? NonMember.OBSTACLE : fromLeader.get().objection().orElseThrow());
+      if (!leader.configuration().omits(settings.selfId())) {
+        report(leader, fromLeader.get().objection().orElseThrow());
+      } else if (lifecycle.state().awaitsRepair()) {
+        lifecycle.report(new Event.NotMember());
+      }
     } else if (answers.stream()
         .noneMatch(it -> it.status().view().addresses().contains(settings.self()))) {
       newest.filter(it -> it.view().hasLeader()).ifPresent(this::reportUnanswered);

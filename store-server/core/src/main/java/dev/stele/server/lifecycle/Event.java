@@ -65,6 +65,11 @@ public sealed interface Event {
       implements Event {}
 
   /**
+   * The leader has refused this node's claim, because its committed configuration omits the node.
+   */
+  record NotMember() implements Event {}
+
+  /**
    * What tells which of two clusters is the older one.
    *
    * @param founded whether this node has founded its cluster, and was neither added nor restored

@@ -152,6 +152,7 @@ public record NodeLifecycle(LifecycleSettings settings) {
     return switch (event) {
       case DamageFound(Damage damage) -> damaged(state, damage);
       case Called call -> called(state, call);
+      case Event.NotMember _ when state instanceof Rejoining it -> to(it.unlisted());
       case Event.InvitedBack _ when state instanceof Joining -> Founding.rejoin();
       case Event.Superseded(boolean hasData) -> {
         boolean isEmpty = state instanceof Joining || (state instanceof Syncing && !hasData);
@@ -180,8 +181,7 @@ public record NodeLifecycle(LifecycleSettings settings) {
       return damaged(state, Damage.secondCluster(call.caller()));
     }
     if (state instanceof Rejoining it && call.repairObstacle().isPresent()) {
-      return to(
-          new Rejoining(it.added(), it.enabled(), it.follows(), call.repairObstacle().get(), 0));
+      return to(it.called(call.repairObstacle().get()));
     }
     return to(state);
   }
@@ -277,12 +277,13 @@ public record NodeLifecycle(LifecycleSettings settings) {
             state.enabled(),
             sample.contact() == Contact.FOLLOWS,
             isCalled ? state.repairObstacle() : null,
+            isCalled && state.isUnlisted(),
             isCalled ? callAge : 0);
     return next.added() == state.added() ? to(next) : to(next, new Save(Belonging.ADDED, false));
   }
 
   private Rejoining rejoining(boolean added) {
-    return new Rejoining(added, settings.rejoinsEmpty(), false, null, 0);
+    return new Rejoining(added, settings.rejoinsEmpty(), false, null, false, 0);
   }
 
   private static Transition removed() {

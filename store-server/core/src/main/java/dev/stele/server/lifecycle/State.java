@@ -213,23 +213,36 @@ public sealed interface State {
    * @param added whether the configuration has this incarnation
    * @param enabled whether {@code cluster.rejoin} allows the repair
    * @param repairObstacle see {@link Event.Called}; null unless a leader has called recently
+   * @param isUnlisted whether that obstacle is {@link Event.NotMember}
    */
   record Rejoining(
       boolean added,
       boolean enabled,
       boolean follows,
       @Nullable String repairObstacle,
+      boolean isUnlisted,
       long callAgeMillis)
       implements State {
+    Rejoining called(String obstacle) {
+      return new Rejoining(added, enabled, follows, obstacle, false, 0);
+    }
+
+    Rejoining unlisted() {
+      String obstacle =
+          "this node is not a member, as the leader confirms. A new node needs `stele cluster add`,"
+              + " and with etcd's flags a new peer URL needs `etcdctl member update`";
+      return new Rejoining(added, enabled, follows, obstacle, true, 0);
+    }
+
     @Override
     public boolean isNonMember() {
-      return !added && !follows && NonMember.OBSTACLE.equals(repairObstacle);
+      return !added && !follows && isUnlisted;
     }
 
     @Override
     public Optional<String> obstacle() {
       if (isNonMember()) {
-        return Optional.of(NonMember.OBSTACLE);
+        return Optional.ofNullable(repairObstacle);
       }
       // A leader calls every silent member, so a node that gets no call may never have been one.
       return Optional.of(

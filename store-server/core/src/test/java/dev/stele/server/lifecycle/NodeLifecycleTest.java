@@ -56,6 +56,29 @@ final class NodeLifecycleTest {
   }
 
   @Test
+  void aNodeIsNoMemberOnlyWhileTheLeaderSaysSo() {
+    on(new Event.Loaded(Belonging.UNDECIDED, false, true, Optional.empty()));
+    on(new Event.NotMember());
+    assertThat(state.isNonMember()).isTrue();
+    String obstacle = state.obstacle().orElseThrow();
+    assertThat(obstacle).startsWith("this node is not a member, as the leader confirms");
+
+    on(new Event.Called("n1", Optional.of(obstacle), Optional.empty()));
+    assertThat(state.isNonMember()).as("after an obstacle with the same text").isFalse();
+
+    on(new Event.NotMember());
+    on(withoutLeader(NodeLifecycle.CALL_AGE_MAX_MILLIS - 1));
+    assertThat(state.isNonMember()).isTrue();
+    on(withoutLeader(1));
+    assertThat(state.isNonMember()).isFalse();
+  }
+
+  private static Event withoutLeader(long elapsedMillis) {
+    return new Event.Observed(
+        Event.Seat.UNSETTLED, Event.Contact.NONE, false, false, Optional.empty(), elapsedMillis);
+  }
+
+  @Test
   void aNodeThatWasRemovedWhileJoiningReturnsAsANewIncarnation() {
     load(Belonging.NEWCOMER);
     assertThat(on(new Event.InvitedBack())).startsWith(new Effect.Save(Belonging.NEWCOMER, true));
