@@ -27,7 +27,10 @@ public enum RaftMutant {
       "match index",
       1),
   REJECTION_IS_IGNORED("AppendPipeline", "leading.next(next);", "", "liveness", 1),
-  TWO_VOTES_IN_A_TERM("VoteRule", "other.isPresent()", "false", "election safety", 33),
+  TWO_VOTES_IN_A_TERM("VoteRule", "other.isPresent()", "false", "election safety", 74),
+  LATE_WINNER_LEADS("WinnerRule", "hasWon(division, term)", "true", "election safety", 32),
+  LEADER_APPENDS_IN_AN_INCREMENTED_TERM(
+      "WinnerRule", "term == ledTerm", "true", "election safety", 30),
   VOTE_IGNORES_THE_LAST_TERM(
       "VoteRule",
       "last.compareTo(candidateLast) <= 0",
@@ -48,7 +51,7 @@ public enum RaftMutant {
       "taken && division().getInfo().getCurrentTerm() > leaderTerm",
       "false",
       "leader completeness",
-      28),
+      67),
   RESTARTED_FOLLOWER_GETS_NO_SECOND_NOTIFICATION(
       "PipelinedLogAppender", "notifier.forgetInstalled();", "", "liveness", 451),
   CONFIGURATION_IS_COMMITTED_DIRECTLY(
@@ -89,19 +92,19 @@ public enum RaftMutant {
       "ownVote.get()",
       RaftMutant.class.getName() + ".previous(this, ownVote.get())",
       "stale read",
-      119),
+      168),
   VOTE_OF_A_LEARNER_COUNTS(
       "LeadershipConfirmer",
       "carried(voters, both)",
       "voters.previous().isEmpty() && voters.current().contains(self) && voters.current().size() <= 3",
       "stale read",
-      119),
+      283),
   ONE_VOTE_SUFFICES_WITH_FIVE_VOTERS(
       "LeadershipConfirmer",
       "carried(voters, both)",
       "voters.previous().isEmpty() && voters.current().size() == 5 && voters.current().containsAll(both)",
       "stale read",
-      37),
+      67),
   VOTE_OF_A_LATER_TERM_COUNTS(
       "LeadershipConfirmer",
       "vote.term() == start.term()",
@@ -141,7 +144,7 @@ public enum RaftMutant {
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "reply.getFollowerCommit()",
       "match index",
-      24),
+      26),
 
   /** Fixed in f685273f, like the next two. */
   HEARTBEAT_COMMITS_UNCHECKED_ENTRY(
@@ -158,7 +161,7 @@ public enum RaftMutant {
       "liveness",
       17),
   LOST_ACKNOWLEDGEMENT_AFTER_SNAPSHOT_BLOCKS_APPENDS(
-      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 131);
+      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 141);
 
   private static final Map<Object, Object> PREVIOUS = new WeakHashMap<>();
 

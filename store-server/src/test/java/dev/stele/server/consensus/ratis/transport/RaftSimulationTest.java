@@ -20,13 +20,14 @@ import org.junit.jupiter.params.provider.EnumSource;
  *
  * <p>The production code replicates ({@link PipelinedLogAppender}, {@link AppendPipeline}, {@link
  * SnapshotNotifier}), handles requests ({@link RaftRequestHandler}), votes ({@link VoteRule}),
- * commits ({@link DirectCommit}) and admits reads at every node. {@link SimLoader} links it against
- * models of Ratis, the network and the disk.
+ * admits leaders ({@link WinnerRule}), commits ({@link DirectCommit}) and admits reads at every
+ * node. {@link SimLoader} links it against models of Ratis, the network and the disk.
  *
- * <p>Each step is atomic, except that a vote can interrupt an append, so other races between
- * threads are not found. {@code HistoryGuard}, the snapshot download and the candidate's part of
- * {@link RaftTransport} are modeled. Ratis's staging of new members, its delay before a truncation
- * reaches the disk, and the fast detection of a failed leader are left out.
+ * <p>Each step is atomic, except that a vote can interrupt an append, and that {@link SimStalls}
+ * can hold an election thread. Other races between threads are not found. {@code HistoryGuard}, the
+ * snapshot download and the candidate's part of {@link RaftTransport} are modeled. Ratis's staging
+ * of new members, its delay before a truncation reaches the disk, and the fast detection of a
+ * failed leader are left out.
  */
 final class RaftSimulationTest {
   private static final int SEEDS =

@@ -41,7 +41,8 @@ abstract class SimAppenderBase implements LogAppender {
   }
 
   private void tick(Method work) throws ReflectiveOperationException {
-    if (isRunning()) {
+    // In a later term every request fails, until the node stops leading.
+    if (isRunning() && node.term == leader.term) {
       work.invoke(this);
       notifyLogAppender();
       leader.appenders.get(getFollowerId()).schedulePump();

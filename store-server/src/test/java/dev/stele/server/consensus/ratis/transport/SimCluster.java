@@ -35,6 +35,7 @@ final class SimCluster implements Runnable {
   final SimScheduler time;
   final List<SimNode> nodes = new ArrayList<>();
   final SimInvariants invariants;
+  final SimStalls stalls;
 
   /** Shared, because stack traces would take much of the run time. */
   final IOException noResponse = new IOException("no response");
@@ -58,6 +59,7 @@ final class SimCluster implements Runnable {
     this.reached = reached;
     time = new SimScheduler(seed);
     invariants = new SimInvariants(time, nodes);
+    stalls = new SimStalls(time, seed, () -> faulty);
     messageFaultPercent = rate(10);
     crashPercent = rate(3);
     compactionPercent = rate(40);
@@ -296,6 +298,7 @@ final class SimCluster implements Runnable {
   void elected(SimNode leader) {
     time.trace(leader + " leads term " + leader.term + " with " + leader.log);
     invariants.elected(leader);
+    stalls.changedRole(leader);
     if (anyLeader(node -> node != leader)) {
       time.reached.add(Situation.LEADERS_OVERLAP);
     }

@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.InboundConnection;
+import dev.stele.server.port.StoreFault;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelInboundHandler;
 import io.netty.channel.EventLoop;
@@ -216,7 +217,8 @@ final class SimConnection {
     }
 
     void fail(long call, Throwable why) {
-      if (!(why instanceof IOException)) {
+      // The fault policy has judged a StoreFault.
+      if (!(why instanceof IOException || why instanceof StoreFault)) {
         node.time.fail(why);
       }
       respond(call, null);

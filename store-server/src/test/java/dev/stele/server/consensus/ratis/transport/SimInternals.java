@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.RatisInternals.EntryLocation;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -50,6 +51,11 @@ final class SimInternals {
     if (node.isFollower()) {
       node.heardMillis = node.time.millis();
     }
+  }
+
+  /** A simulated node always has its election timer. */
+  Optional<AtomicInteger> followerOperations(Division division) {
+    return Optional.of(new AtomicInteger());
   }
 
   boolean isLeaderAlive(Division division) {

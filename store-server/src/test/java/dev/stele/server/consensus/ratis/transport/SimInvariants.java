@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 
@@ -17,7 +18,10 @@ final class SimInvariants {
   private final List<SimNode> nodes;
   private final Map<Long, SimNode> leaders = new HashMap<>();
   private final Map<Position, Written> written = new HashMap<>();
+  private final Set<Vote> votes = new HashSet<>();
   private final List<Commit> commits = new ArrayList<>();
+
+  private record Vote(RaftPeerId voter, SimNode candidate, long term) {}
 
   private record Position(long term, long index) {}
 
@@ -37,11 +41,23 @@ final class SimInvariants {
   }
 
   void elected(SimNode node) {
+    if (!node.isQuorum(
+        node.getRaftConf(), voter -> votes.contains(new Vote(voter, node, node.term)))) {
+      violated(
+          "election safety: " + node + " leads term " + node.term + " without a quorum of votes");
+    }
     SimNode other = leaders.put(node.term, node);
     if (other != null) {
       violated("election safety: " + other + " and " + node + " won term " + node.term);
     }
     commits.forEach(commit -> requireAtLeader(node, commit));
+  }
+
+  void createsEntry(SimNode node) {
+    if (leaders.get(node.term) != node) {
+      violated(
+          "election safety: " + node + " appends in term " + node.term + " without winning it");
+    }
   }
 
   /** By induction, logs that share an entry then share all earlier ones. */
@@ -69,8 +85,8 @@ final class SimInvariants {
     boolean committed = entry.getIndex() <= leader.log.getLastCommittedIndex();
     if (!(committed ? written(entry).holders() : written(entry).disks()).contains(follower)) {
       violated("match index: " + follower + " never synced entry " + entry.getIndex());
-    } else if (follower.synced.getTerm() < leader.term) {
-      violated("durable term: " + follower + " can forget term " + leader.term);
+    } else if (follower.synced.getTerm() < leader.leading.term) {
+      violated("durable term: " + follower + " can forget term " + leader.leading.term);
     }
   }
 
@@ -84,6 +100,7 @@ final class SimInvariants {
 
   /** Few seeds have the crash and the second candidate that turn this into two leaders. */
   void voteReceived(SimNode voter, SimNode candidate, long term) {
+    votes.add(new Vote(voter.getId(), candidate, term));
     if (voter.synced.getTerm() < term
         || voter.synced.equals(RaftStorageMetadata.valueOf(term, null))) {
       violated(
@@ -102,7 +119,7 @@ final class SimInvariants {
           node.getRaftConf().getCurrentPeers().stream()
               .map(peer -> node.cluster.node(peer.getId()))
               .toList();
-      commits.add(new Commit(entry, node.term, voters));
+      commits.add(new Commit(entry, node.leading.term, voters));
     } else if (index >= commits.size() || commits.get(index).entry().getTerm() != entry.getTerm()) {
       violated("state machine safety: no leader committed entry " + index + " of " + node);
     }
@@ -138,7 +155,7 @@ final class SimInvariants {
   }
 
   private void requireAtLeader(SimNode node, Commit commit) {
-    if (node.isLeader() && node.term >= commit.term() && !node.log.has(commit.entry())) {
+    if (node.isLeader() && node.leading.term >= commit.term() && !node.log.has(commit.entry())) {
       violated("leader completeness: " + node + " lacks entry " + commit.entry().getIndex());
     }
   }

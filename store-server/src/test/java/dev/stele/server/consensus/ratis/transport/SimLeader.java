@@ -21,6 +21,10 @@ import org.jspecify.annotations.Nullable;
 /** Models Ratis's {@code LeaderStateImpl}: its commits, and joint consensus. */
 abstract class SimLeader implements LeaderState {
   final Map<RaftPeerId, PipelinedLogAppender> appenders = new LinkedHashMap<>();
+
+  /** A stalled election thread can move the node's term beyond this one. */
+  final long term;
+
   private final SimNode node;
   private final SimLog log;
   private final long firstIndex;
@@ -30,6 +34,7 @@ abstract class SimLeader implements LeaderState {
 
   SimLeader(SimNode node) {
     this.node = node;
+    this.term = node.term;
     this.log = node.log;
     this.firstIndex = log.getNextIndex();
   }
@@ -57,7 +62,9 @@ abstract class SimLeader implements LeaderState {
   /** Steps down if no quorum has responded for an election timeout. */
   boolean checkQuorum() {
     boolean alive =
-        node.isQuorum(id -> ((SimProgress) appenders.get(id).getFollower()).isResponsive());
+        node.isQuorum(
+            log.configuration(),
+            id -> ((SimProgress) appenders.get(id).getFollower()).isResponsive());
     if (!alive) {
       node.followAndSave(node.term);
     }
@@ -78,8 +85,9 @@ abstract class SimLeader implements LeaderState {
     return log.getLastCommittedIndex() >= firstIndex;
   }
 
+  /** As {@code RatisEntryLog} does. */
   void write() {
-    if (isReady()) {
+    if (isReady() && node.transport.winner().leads(node.term)) {
       append(LogEntryProto.newBuilder());
     }
   }
@@ -89,6 +97,7 @@ abstract class SimLeader implements LeaderState {
     RaftConfiguration nodes = log.configuration();
     if (id.equals(node.getId())
         || changing
+        || node.term != term
         || nodes.getLogEntryIndex() > log.getLastCommittedIndex()) {
       return;
     }
@@ -146,6 +155,7 @@ abstract class SimLeader implements LeaderState {
   }
 
   private void append(LogEntryProto.Builder entry) {
+    node.cluster.invariants.createsEntry(node);
     CompletableFuture<Void> unused =
         log.write(List.of(entry.setTerm(node.term).setIndex(log.getNextIndex()).build()))
             .thenRun(this::commitLater);
@@ -162,13 +172,15 @@ abstract class SimLeader implements LeaderState {
     while (index > before && !isReplicated(index)) {
       index--;
     }
-    if (!log.updateCommitIndex(index, node.term, true)) {
+    if (!log.updateCommitIndex(index, term, true)) {
       return;
     }
     appenders.values().forEach(PipelinedLogAppender::notifyLogAppender);
     RaftConfiguration nodes = log.configuration();
     // Ratis continues a change only if it has committed the entry itself.
-    if (nodes.getLogEntryIndex() <= before || nodes.getLogEntryIndex() > index) {
+    if (nodes.getLogEntryIndex() <= before
+        || nodes.getLogEntryIndex() > index
+        || node.term != term) {
       return;
     }
     if (nodes.getPreviousPeers().isEmpty()) {
@@ -184,7 +196,7 @@ abstract class SimLeader implements LeaderState {
   }
 
   private boolean isReplicated(long index) {
-    return node.isQuorum(id -> appenders.get(id).match() >= index);
+    return node.isQuorum(log.configuration(), id -> appenders.get(id).match() >= index);
   }
 
   /** Whether no change is under way, and all members are known to have committed the whole log. */
@@ -202,6 +214,9 @@ abstract class SimLeader implements LeaderState {
   @Override
   public AppendEntriesRequestProto newAppendEntriesRequestProto(
       FollowerInfo follower, List<LogEntryProto> entries, TermIndex previous, long callId) {
+    if (node.term != term) {
+      throw new IllegalStateException("the term has changed");
+    }
     return AppendEntriesRequestProto.newBuilder()
         .setServerRequest(node.addressTo(follower.getId()))
         .setLeaderTerm(node.term)
@@ -209,11 +224,11 @@ abstract class SimLeader implements LeaderState {
   }
 
   @Override
-  public boolean onFollowerTerm(FollowerInfo follower, long term) {
-    if (term > node.term) {
-      after(node.time.random.nextInt(5), () -> node.followAndSave(term));
+  public boolean onFollowerTerm(FollowerInfo follower, long followerTerm) {
+    if (followerTerm > node.term) {
+      after(node.time.random.nextInt(5), () -> node.followAndSave(followerTerm));
     }
-    return term > node.term;
+    return followerTerm > node.term;
   }
 
   @Override

@@ -99,6 +99,10 @@ abstract class SimNode
     after(
         timeout,
         () -> {
+          if (transport.winner().recover(this)) {
+            time.trace(this + " recovers from a stalled election thread");
+            time.reached.add(Situation.LEADER_DISTURBED_BY_STALLED_THREAD);
+          }
           if (time.millis() - heardMillis >= timeout) {
             SimElection.start(this, true);
           }
@@ -154,9 +158,9 @@ abstract class SimNode
   }
 
   /** Whether the nodes are a majority of the voters, and of the previous ones during a change. */
-  boolean isQuorum(Predicate<RaftPeerId> nodes) {
-    return isMajority(getRaftConf().getCurrentPeers(), nodes)
-        && isMajority(getRaftConf().getPreviousPeers(), nodes);
+  boolean isQuorum(RaftConfiguration voters, Predicate<RaftPeerId> nodes) {
+    return isMajority(voters.getCurrentPeers(), nodes)
+        && isMajority(voters.getPreviousPeers(), nodes);
   }
 
   private boolean isMajority(Collection<RaftPeer> voters, Predicate<RaftPeerId> others) {

@@ -37,6 +37,7 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
   final TransportSettings settings;
   final RaftRequestHandler handler;
   private final SimNode node;
+  private final WinnerRule winner = new WinnerRule();
   private final EventLoop loop;
   private final SnapshotInstallHandler installs;
   private final Map<RaftPeerId, SimConnection> connections = new HashMap<>();
@@ -61,7 +62,7 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
             SimParts.votes(
                 () -> node.saved,
                 () -> node.synced = node.saved,
-                (what, cause) -> node.cluster.invariants.voteNotSaved(node, cause)),
+                (what, cause) -> voteNotSaved(cause)),
             (term, index, atNanos) -> {},
             node.history,
             this,
@@ -79,11 +80,24 @@ final class SimTransport implements TransportSettings.SnapshotInstalls {
   }
 
   private RequestVoteReplyProto vote(RequestVoteRequestProto request) throws IOException {
-    RequestVoteReplyProto reply = VoteRule.vote(node, request);
+    RequestVoteReplyProto reply = winner.vote(node, request);
     if (reply.getServerReply().getSuccess() && !request.getPreVote()) {
       node.cluster.invariants.voteGranted(node, TermIndex.valueOf(request.getCandidateLastEntry()));
     }
     return reply;
+  }
+
+  /** A node stops if it must send a term that its stalled election thread has yet to save. */
+  private void voteNotSaved(Throwable cause) {
+    if (node.cluster.stalls.delaysSave(node)) {
+      node.after(0, () -> node.crash(100));
+    } else {
+      node.cluster.invariants.voteNotSaved(node, cause);
+    }
+  }
+
+  WinnerRule winner() {
+    return winner;
   }
 
   abstract static class Loop implements EventLoop {
