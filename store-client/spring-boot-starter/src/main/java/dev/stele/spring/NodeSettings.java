@@ -41,14 +41,6 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
   private static final String PREFIX = "stele.embedded.";
   private static final Logger LOG = LoggerFactory.getLogger(SteleNode.class);
 
-  /** Variables that set no property, and the server's variable that each resembles. */
-  private static final Map<String, String> MISSPELLED =
-      Map.of(
-          "STELE_EMBEDDED_CLUSTER_NODES", "STELE_CLUSTER_NODES",
-          "STELE_EMBEDDED_NODE", "STELE_CLUSTER_NODES",
-          "STELE_EMBEDDED_CLUSTER_JOIN", "STELE_CLUSTER_JOIN",
-          "STELE_EMBEDDED_JOIN", "STELE_CLUSTER_JOIN");
-
   /** The keys that have a property of their own. */
   private static final Map<String, String> PROPERTIES =
       Map.of(
@@ -90,6 +82,10 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
           properties.dataDir(),
           "an embedded node needs a data directory of its own");
     }
+    if (Binder.get(environment).bind(property(NODES), String.class).isBound()) {
+      // Spring binds an empty value like a missing one, but the node must see it to refuse it.
+      values.putIfAbsent(NODES, "");
+    }
     List<String> listed = nodes(values).map(node -> node.group(1)).toList();
     String id = values.getOrDefault(ID, properties.nodeId());
     boolean isClientOnly = false;
@@ -117,9 +113,6 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
 
   private static void warnOfIgnored(
       SteleEmbeddedProperties properties, Binder binder, Map<String, String> values) {
-    if (!values.containsKey(NODES) && binder.bind(property(NODES), String.class).isBound()) {
-      LOG.warn("{} is set but empty, so this instance runs a cluster of its own", property(NODES));
-    }
     for (String name : properties.settings().keySet()) {
       String key = key(name);
       if (PROPERTIES.containsKey(key)
@@ -203,23 +196,15 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
   StoreConfig build() {
     ConfigBuilder builder = StoreConfig.builder().ports(7400);
     values.forEach(builder::set);
-    Map<String, String> asServers = new HashMap<>(variables);
-    Map<String, String> renamed = new HashMap<>();
-    MISSPELLED.forEach((name, servers) -> {
-      if (variables.containsKey(name)
-          && asServers.putIfAbsent(servers, variables.get(name)) == null) {
-        renamed.put(servers, name);
-      }
-    });
     try {
-      return ServerVariables.buildWithout(asServers, builder);
+      return ServerVariables.buildWithout(variables, builder);
     } catch (ConfigException invalid) {
       throw new ConfigException(
-          invalid.problems().stream().map(it -> inSpringTerms(it, renamed)).toList());
+          invalid.problems().stream().map(NodeSettings::inSpringTerms).toList());
     }
   }
 
-  private static ConfigProblem inSpringTerms(ConfigProblem problem, Map<String, String> renamed) {
+  private static ConfigProblem inSpringTerms(ConfigProblem problem) {
     String message =
         problem
             .message()
@@ -227,12 +212,6 @@ record NodeSettings(Map<String, String> values, String id, Map<String, String> v
             .replaceAll(
                 "placeholders are not expanded: .*? STELE_\\w+",
                 "Spring found no property or variable for a placeholder");
-    for (var name : renamed.entrySet()) {
-      message =
-          message.replace(
-              name.getKey() + " describes a cluster, but configures only a server process",
-              name.getValue() + " describes a cluster, but sets no property");
-    }
     return new ConfigProblem(
         problem.keys().stream().map(NodeSettings::property).toList(), inSpringTerms(message));
   }

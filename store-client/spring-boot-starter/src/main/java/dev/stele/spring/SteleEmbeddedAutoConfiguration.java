@@ -8,6 +8,7 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.spring.internal.EmbeddedNames;
 import dev.stele.spring.internal.WithoutCredentials;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
@@ -56,12 +57,16 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 public class SteleEmbeddedAutoConfiguration {
   private static final String SERVER = "dev.stele.server.boot.StoreServer";
 
+  /** Runs before any bean is created, because a misspelled name may be why one would fail. */
+  @Bean
+  static BeanFactoryPostProcessor steleEmbeddedNameCheck(ConfigurableEnvironment environment) {
+    return _ -> UnknownProperties.refuseEmbedded(environment);
+  }
+
   static final class AnyPropertyIsSet implements Condition {
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return Binder.get(context.getEnvironment())
-          .bind("stele.embedded", Bindable.mapOf(String.class, Object.class))
-          .isBound();
+      return EmbeddedNames.isAnySet(Binder.get(context.getEnvironment()));
     }
   }
 

@@ -1,21 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.spring;
 
+import dev.stele.spring.internal.EmbeddedNames;
 import java.io.IOException;
+import java.lang.reflect.RecordComponent;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
@@ -27,12 +34,14 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.core.io.UrlResource;
 
 /**
- * Warns of {@code stele.*} properties and {@code STELE_} variables that the configuration metadata
- * does not list. They cannot be refused, because an application may have its own under this prefix.
+ * Finds {@code stele.*} properties and {@code STELE_} variables without effect. Most only cause a
+ * warning, because an application may have its own under this prefix. Those of the embedded node
+ * are refused, because a node that misses a setting can form a second cluster.
  */
 final class UnknownProperties {
   private static final Logger LOG = LoggerFactory.getLogger(UnknownProperties.class);
   private static final ConfigurationPropertyName PREFIX = ConfigurationPropertyName.of("stele");
+  private static final ConfigurationPropertyName EMBEDDED = PREFIX.append("embedded");
   private static final String METADATA = "META-INF/spring-configuration-metadata.json";
 
   /** A pattern, because the application may have no JSON library. */
@@ -42,7 +51,7 @@ final class UnknownProperties {
   /** Set by Kubernetes for a service, set by the CLI for a child process, or read by a library. */
   private static final Pattern OTHER_USES =
       Pattern.compile(
-          "STELE(_.+)?_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_[0-9]+_[A-Z_]+)?)"
+          EmbeddedNames.SERVICE_VARIABLE.pattern()
               + "|STELE_(NATIVE_DIR|LAUNCHER|LEASE|INCARNATION|CANDIDATE|HOLD_.+|EVENT_.+)");
 
   private UnknownProperties() {}
@@ -52,29 +61,19 @@ final class UnknownProperties {
     if (declared.isEmpty()) {
       return;
     }
-    Set<ConfigurationPropertyName> unknown = new TreeSet<>();
-    for (var source : ConfigurationPropertySources.get(environment)) {
-      if (source instanceof IterableConfigurationPropertySource names
-          && !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)) {
-        // The CLI and the libraries have system properties of their own.
-        boolean isOurs = new UnboundElementsSourceFilter().apply(source);
-        ConfigurationPropertyName prefix = isOurs ? PREFIX : PREFIX.append("embedded");
-        names.stream().filter(prefix::isAncestorOf).forEach(unknown::add);
-      }
-    }
-    declared.forEach((known, hasElements) ->
-        unknown.removeIf(name -> known.equals(name) || (hasElements && known.isAncestorOf(name))));
+    // The CLI and the libraries have system properties of their own.
+    Set<ConfigurationPropertyName> unknown =
+        unknownNames(environment, PREFIX, new UnboundElementsSourceFilter()::apply, declared);
     if (!unknown.isEmpty()) {
       LOG.warn("Stele ignores the unknown properties {}; check their spelling", unknown);
     }
   }
 
   static void warnOfVariables(ConfigurableEnvironment environment) {
-    Set<String> unused = new TreeSet<>(variables(environment).keySet());
-    unused.removeIf(name -> OTHER_USES.matcher(name).matches() || isReferenced(name, environment));
+    Set<String> unused = candidateVariables(environment);
+    unused.removeIf(name -> name.startsWith(EmbeddedNames.VARIABLE_PREFIX));
     Map<ConfigurationPropertyName, Boolean> declared = unused.isEmpty() ? Map.of() : declared();
-    unused.removeIf(name ->
-        declared.entrySet().stream().anyMatch(it -> sets(name, it.getKey(), it.getValue())));
+    unused.removeIf(name -> setsAny(name, declared));
     if (!declared.isEmpty() && !unused.isEmpty()) {
       LOG.warn(
           "Stele ignores the environment variables {}, which set no stele.* property. A server's"
@@ -82,6 +81,70 @@ final class UnknownProperties {
               + " as STELE_EMBEDDED_SETTINGS_CLUSTER_JOIN",
           unused);
     }
+  }
+
+  /** Spring's own check for unknown fields skips variables and system properties. */
+  static void refuseEmbedded(ConfigurableEnvironment environment) {
+    Map<ConfigurationPropertyName, Boolean> declared = new TreeMap<>();
+    declare(EMBEDDED, SteleEmbeddedProperties.class, declared);
+    Set<String> unknown = candidateVariables(environment);
+    unknown.removeIf(
+        name -> !name.startsWith(EmbeddedNames.VARIABLE_PREFIX) || setsAny(name, declared));
+    unknownNames(environment, EMBEDDED, _ -> true, declared)
+        .forEach(name -> unknown.add(name.toString()));
+    if (!unknown.isEmpty()) {
+      throw new IllegalStateException(
+          "the embedded Stele node has no property for %s. Correct or remove each name. The properties are %s; write any other key of a node as in STELE_EMBEDDED_SETTINGS_CLUSTER_JOIN"
+              .formatted(unknown, declared.keySet()));
+    }
+  }
+
+  /** Reads the type instead of the metadata, which merging jars can drop. */
+  private static void declare(
+      ConfigurationPropertyName prefix,
+      Class<?> properties,
+      Map<ConfigurationPropertyName, Boolean> declared) {
+    for (RecordComponent component : properties.getRecordComponents()) {
+      ConfigurationPropertyName name =
+          prefix.append(DataObjectPropertyName.toDashedForm(component.getName()));
+      Class<?> type = component.getType();
+      if (type.isRecord()) {
+        declare(name, type, declared);
+      } else {
+        declared.put(name, type == List.class || type == Map.class);
+      }
+    }
+  }
+
+  /** The undeclared names under {@code prefix}, except those of environment variables. */
+  private static Set<ConfigurationPropertyName> unknownNames(
+      Environment environment,
+      ConfigurationPropertyName prefix,
+      Predicate<ConfigurationPropertySource> isChecked,
+      Map<ConfigurationPropertyName, Boolean> declared) {
+    Set<ConfigurationPropertyName> unknown = new TreeSet<>();
+    for (var source : ConfigurationPropertySources.get(environment)) {
+      if (source instanceof IterableConfigurationPropertySource names
+          && !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)
+          && isChecked.test(source)) {
+        names.stream().filter(prefix::isAncestorOf).forEach(unknown::add);
+      }
+    }
+    declared.forEach((known, hasElements) ->
+        unknown.removeIf(name -> known.equals(name) || (hasElements && known.isAncestorOf(name))));
+    return unknown;
+  }
+
+  /** The variables that have an effect only if they set a property. */
+  private static Set<String> candidateVariables(ConfigurableEnvironment environment) {
+    Set<String> names = new TreeSet<>(variables(environment).keySet());
+    names.removeIf(name -> OTHER_USES.matcher(name).matches() || isReferenced(name, environment));
+    return names;
+  }
+
+  private static boolean setsAny(
+      String variable, Map<ConfigurationPropertyName, Boolean> declared) {
+    return declared.entrySet().stream().anyMatch(it -> sets(variable, it.getKey(), it.getValue()));
   }
 
   /** The environment variables that start with {@code STELE_}. */

@@ -7,8 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.config.Setting;
 import dev.stele.server.boot.config.Settings;
+import dev.stele.spring.internal.EmbeddedNames;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -16,6 +18,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -103,12 +106,11 @@ final class EmbeddedSettingsIT {
   void warnsOfPropertiesThatHaveNoEffect(CapturedOutput output) {
     file.put("stele.embedded.settings.cluster.name", "file");
     settings();
-    assertThat(output).doesNotContain("has no effect", "is set but empty");
+    assertThat(output).doesNotContain("has no effect");
 
     variables.put("STELE_EMBEDDED_CLUSTER_NAME", "variable");
-    variables.put("STELE_EMBEDDED_NODES", "");
     settings();
-    assertThat(output).contains("nodes is set but empty", "cluster-name has no effect");
+    assertThat(output).contains("cluster-name has no effect");
 
     variables.clear();
     list("n0 n1 n2");
@@ -118,9 +120,68 @@ final class EmbeddedSettingsIT {
     assertThat(output).contains("cluster.join has no effect");
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "stele.embedded.nodes",
+        "stele.embedded.nodes[0]",
+        "stele.embedded.settings.cluster.nodes",
+        "STELE_EMBEDDED_NODES",
+        "STELE_EMBEDDED_SETTINGS_CLUSTER_NODES"
+      })
+  void anEmptyNodeListIsRefused(String name) {
+    if (name.startsWith("STELE_")) {
+      variables.put(name, "");
+    } else {
+      file.put(name, "${PEERS:}");
+    }
+    assertThatThrownBy(() -> settings().build())
+        .hasMessageContainingAll("stele.embedded.nodes: ", "the list is empty");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "STELE_EMBEDDED_CLUSTER_NODES",
+        "STELE_EMBEDDED_NODE",
+        "STELE_EMBEDDED_JOIN",
+        "STELE_EMBEDDED_SECERT",
+        "stele.embedded.node",
+        "stele.embedded.tls.crt"
+      })
+  void anUnknownNameIsRefusedWithoutItsValue(String name) {
+    (name.startsWith("STELE_") ? variables : file).put(name, "a-value");
+    assertThatThrownBy(() -> UnknownProperties.refuseEmbedded(environment()))
+        .hasMessageContainingAll("[" + name + "]", "stele.embedded.nodes")
+        .hasMessageNotContaining("a-value");
+  }
+
+  @Test
+  void theVariablesOfAKubernetesServiceNeitherStartANodeNorFailIt() {
+    for (String service : List.of("STELE_", "STELE_EMBEDDED_")) {
+      for (String name :
+          List.of(
+              "PORT", "SERVICE_HOST", "SERVICE_PORT_API", "PORT_7400_TCP", "PORT_7400_TCP_ADDR")) {
+        variables.put(service + name, "a-value");
+      }
+    }
+    StandardEnvironment clientOnly = environment();
+    file.clear();
+    assertThat(EmbeddedNames.isAnySet(Binder.get(clientOnly))).isFalse();
+
+    variables.put("STELE_EMBEDDED_MAXHEAP", "128MB");
+    variables.put("STELE_EMBEDDED_CLUSTER_NAME", "prod");
+    variables.put("STELE_EMBEDDED_SETTINGS_LOG_SLOW", "1s");
+    variables.put("STELE_EMBEDDED_NAME_OF_POD", "app");
+    file.put("stele.embedded.nodeId", "${STELE_EMBEDDED_NAME_OF_POD}");
+    assertThat(EmbeddedNames.isAnySet(Binder.get(environment()))).isTrue();
+    UnknownProperties.refuseEmbedded(environment());
+    assertThat(settings().build().node().id()).isEqualTo("app");
+  }
+
   @Test
   void reportsOnlyTheVariablesThatHaveNoEffect(CapturedOutput output) {
-    String ignored = "STELE_CLUSTER_JOIN, STELE_EMBEDDED_SECERT, STELE_ENDPOINT, STELE_SERVER_HEAP";
+    String ignored = "STELE_CLUSTER_JOIN, STELE_ENDPOINT, STELE_SERVER_HEAP";
     String used =
         "STELE_EMBEDDED_DATA_DIR, STELE_EMBEDDED_DATADIR, STELE_EMBEDDED_NODES_0, STELE_TLS_CA,"
             + " STELE_EMBEDDED_SETTINGS_CLUSTER_JOIN, STELE_CLUSTER_SECRET, STELE_NODE_ID, PATH,"
@@ -137,13 +198,7 @@ final class EmbeddedSettingsIT {
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
-      value = {
-        "STELE_CLUSTER_JOIN|true",
-        "STELE_CLUSTER_NODES|a=h:1/h:2,b=h:3/h:4",
-        "STELE_EMBEDDED_CLUSTER_NODES|a=h:1/h:2,b=h:3/h:4",
-        "STELE_EMBEDDED_NODE|a=h:1/h:2,b=h:3/h:4",
-        "STELE_EMBEDDED_CLUSTER_JOIN|true"
-      })
+      value = {"STELE_CLUSTER_JOIN|true", "STELE_CLUSTER_NODES|a=h:1/h:2,b=h:3/h:4"})
   void aServersClusterVariablesPreventOnlyANewSingleNode(String variable, String value) {
     variables.put(variable, value);
     assertThatThrownBy(() -> settings().build())

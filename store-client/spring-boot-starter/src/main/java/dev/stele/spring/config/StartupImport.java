@@ -7,6 +7,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.spring.SteleProperties;
 import dev.stele.spring.config.ImportedDocument.Origin;
+import dev.stele.spring.internal.EmbeddedNames;
 import dev.stele.spring.internal.TestProperties;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,7 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
-import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -54,7 +54,7 @@ final class StartupImport
       return;
     }
     boolean embedded =
-        binder.bind("stele.embedded", Bindable.mapOf(String.class, Object.class)).isBound()
+        EmbeddedNames.isAnySet(binder)
             && binder.bind("stele.embedded.enabled", Boolean.class).orElse(true);
     Class<?> main = event.getSpringApplication().getMainApplicationClass();
     deferInTests(main, embedded, environment);

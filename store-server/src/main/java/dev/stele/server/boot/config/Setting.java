@@ -364,6 +364,10 @@ public final class Setting<T> {
 
     @Override
     public List<NodeAddress> parse(String text) throws BadValue {
+      if (text.isBlank()) {
+        throw new BadValue(
+            "the list is empty. List all initial members; for a single node, list only that node or leave the list unset");
+      }
       List<NodeAddress> nodes = new ArrayList<>();
       for (String node : text.split(",", -1)) {
         Matcher parts = NODE.matcher(node.strip());

@@ -302,6 +302,22 @@ final class ConfigLoaderTest {
   }
 
   @Test
+  void anEmptyNodeListIsRefusedFromEverySource() {
+    ConfigSources none = ConfigSources.none();
+    for (ConfigSources sources :
+        List.of(
+            none.withFile(file("cluster: {nodes: []}")),
+            none.withEnvironment(Map.of("STELE_CLUSTER_NODES", " ")),
+            none.withOverrides(List.of("cluster.nodes=")))) {
+      assertThat(problems(sources)).singleElement().asString().contains("the list is empty");
+    }
+    ConfigBuilder builder =
+        StoreConfig.builder().dataDir(directory).ports(9000).set("cluster.nodes", "");
+    assertThat(catchThrowableOfType(ConfigException.class, builder::build))
+        .hasMessageContaining("the list is empty");
+  }
+
+  @Test
   void aVariableThatCouldNotBeDecodedIsRefused() {
     assertThat(
             problems(
