@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The configuration of one node, with every key at its default. You can omit any key.
+# The configuration of one node, with every key at its default. Only node.data-dir is required.
 # Environment variables override this file, and --set section.key=value overrides both.
 # `stele config print` shows each effective value and its source.
 # Durations: 500ms, 10s, 5m, 1h. Sizes: 512B, 64KiB, 32MiB, 4GiB. An unknown key is an error.
@@ -65,10 +65,11 @@ node:
   # STELE_NODE_ID: 1 to 63 characters of a-z, 0-9 and -, not starting with -
   id: n0
 
-  # The data directory. It must be on a local disk, and each node needs its own. Use an absolute
-  # path: a relative one starts at the working directory.
+  # The data directory, which a node needs to start. It must be on a local disk, and each node needs
+  # its own. A relative path starts at the configuration file's directory; a variable or --set needs
+  # an absolute path.
   # STELE_NODE_DATA_DIR: a directory path
-  data-dir: data
+  data-dir: ""
 
   # How long a graceful shutdown waits for requests in flight and for a leadership transfer.
   # STELE_NODE_STOP_TIMEOUT: a duration from 0s to 10m

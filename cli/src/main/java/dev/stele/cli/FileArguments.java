@@ -3,6 +3,7 @@ package dev.stele.cli;
 
 import dev.stele.cli.output.Results;
 import dev.stele.client.error.Reason;
+import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.common.ScratchFile;
 import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.WholeFile;
@@ -130,7 +131,7 @@ public final class FileArguments {
     Path copy;
     OutputStream out;
     try {
-      Path named = Files.createTempFile("stele-input-", "").toRealPath();
+      Path named = Files.createTempFile(ConfigLoader.PIPE_COPY_PREFIX, "").toRealPath();
       out = Files.newOutputStream(named);
       COPIES.add(out);
       copy = withoutName(named);

@@ -103,6 +103,17 @@ final class CliTest {
   }
 
   @Test
+  void onlyACommandThatUsesTheDataNeedsItsDirectory(@TempDir Path folder) throws IOException {
+    String file = Files.writeString(folder.resolve("node.yaml"), "node: {id: n0}").toString();
+    Result server = cli.run("server", "--config", file);
+    assertThat(server.code()).isEqualTo(2);
+    assertThat(server.err()).contains("node.data-dir: must be set");
+    Result print = cli.run("config", "print", "--config", file);
+    assertThat(print.code()).isZero();
+    assertThat(print.err()).contains("no node would start: node.data-dir: must be set");
+  }
+
+  @Test
   void theConfigurationShowsWhereEachValueIsFrom(@TempDir Path folder) {
     cli.environment.put("STELE_NODE_STOP_TIMEOUT", "7s");
     Result table = cli.in(folder).run("config", "print", "--set", "log.level=debug");

@@ -197,7 +197,7 @@ final class LargeRun {
             id,
             node.client(),
             raft(node),
-            node.data().toString().replace("'", "''"),
+            node.data().toAbsolutePath().toString().replace("'", "''"),
             node.http(),
             node.etcd(),
             plan.quotaBytes()));

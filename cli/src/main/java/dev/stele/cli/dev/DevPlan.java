@@ -286,7 +286,9 @@ public record DevPlan(
       }
       text.append("node:\n");
       text.append("  id: ").append(node.id()).append('\n');
-      text.append("  data-dir: ").append(quoted(node.data().toString())).append('\n');
+      text.append("  data-dir: ")
+          .append(quoted(node.data().toAbsolutePath().toString()))
+          .append('\n');
       text.append("api:\n  listen: ").append(node.client()).append('\n');
       text.append("raft:\n  listen: ").append(node.peer()).append('\n');
       // A laptop's disk may be fuller than a server's should be.

@@ -171,7 +171,8 @@ final class EtcdFlagSettings {
     return new LoadedConfig(
         loaded.config(),
         loaded.values(),
-        Stream.of(notes, unusable, ignored, loaded.warnings()).flatMap(List::stream).toList());
+        Stream.of(notes, unusable, ignored, loaded.warnings()).flatMap(List::stream).toList(),
+        loaded.dataProblem());
   }
 
   /** Releases up to 1.1.0 ignore these files with http, so a bad one must not prevent the start. */

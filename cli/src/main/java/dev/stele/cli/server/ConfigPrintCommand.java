@@ -6,6 +6,8 @@ import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.server.boot.config.LoadedConfig;
+import java.util.ArrayList;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import tools.jackson.databind.node.ArrayNode;
@@ -30,6 +32,10 @@ public final class ConfigPrintCommand extends OutputCommand {
   @Override
   public Integer call() {
     LoadedConfig loaded = config.load(terminal());
+    List<String> warnings = new ArrayList<>(loaded.warnings());
+    if (config.hasFile()) {
+      loaded.dataProblem().ifPresent(problem -> warnings.add("no node would start: " + problem));
+    }
     if (isJson()) {
       ObjectNode document = Json.object();
       ArrayNode values = document.putArray("values");
@@ -40,8 +46,7 @@ public final class ConfigPrintCommand extends OutputCommand {
             .put("value", value.value())
             .put("origin", value.origin());
       }
-      ArrayNode warnings = document.putArray("warnings");
-      loaded.warnings().forEach(warnings::add);
+      warnings.forEach(document.putArray("warnings")::add);
       print(document);
     } else {
       Table table = new Table("KEY", "VALUE", "FROM");
@@ -49,7 +54,7 @@ public final class ConfigPrintCommand extends OutputCommand {
         table.row(value.key(), value.value(), value.origin());
       }
       print(table);
-      loaded.warnings().forEach(warning -> note("warning: " + warning));
+      warnings.forEach(warning -> note("warning: " + warning));
     }
     return ExitCode.OK;
   }

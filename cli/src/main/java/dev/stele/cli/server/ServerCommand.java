@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
           + " after an internal error, and 74 if the disk is full or fails."
     },
     footer = {
-      "  stele server --config config/server.yaml",
+      "  stele server --config config/server.yaml --set node.data-dir=~/stele-data",
       "  stele server --config node.yaml --set log.format=json"
     })
 public final class ServerCommand extends CliCommand {
@@ -41,7 +41,7 @@ public final class ServerCommand extends CliCommand {
       throw CliException.badInput(
           "--config", "is required; config/server.yaml is a commented template");
     }
-    LoadedConfig loaded = config.load(terminal());
+    LoadedConfig loaded = config.load(terminal()).requireData();
     if (untilStdinEnds) {
       Thread watcher = new Thread(() -> exitWhenClosed(terminal().in()), "stdin-watch");
       watcher.setDaemon(true);

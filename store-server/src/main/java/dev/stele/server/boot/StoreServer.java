@@ -2,6 +2,7 @@
 package dev.stele.server.boot;
 
 import com.google.common.util.concurrent.Uninterruptibles;
+import dev.stele.server.boot.config.DataLocation;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.auth.Principal;
@@ -215,10 +216,12 @@ public final class StoreServer implements AutoCloseable {
    * Starts a node. Blocks on disk I/O, and returns once the node listens, which may be before there
    * is a leader: see {@link #awaitReady}.
    *
+   * @throws dev.stele.server.boot.config.ConfigException if {@code node.data-dir} is not set
    * @throws DataDirectoryException if the data directory does not belong to this node
    * @throws StartException if a component cannot be opened, for example because a port is in use
    */
   public static StoreServer start(StoreConfig config, Options options) {
+    DataLocation.requireSet(config);
     refuseIfDenied(config, null);
     Supervisor supervisor = new Supervisor(config.node().id(), config.node().dataDir());
     FaultPolicy policy = options.faults().orElse(supervisor);

@@ -33,6 +33,7 @@ final class TracingIT {
     String config =
         """
         cluster: {nodes: [{id: n0, api: "%1$s", raft: "%2$s"}]}
+        node: {data-dir: data}
         api: {listen: "%1$s"}
         raft: {listen: "%2$s", min-free-space: 0B}
         http: {listen: "%3$s"}

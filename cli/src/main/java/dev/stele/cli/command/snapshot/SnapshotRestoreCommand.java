@@ -185,7 +185,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
     }
     List<String> place =
         data == null ? List.of() : List.of("node.data-dir=" + terminal().resolve(data));
-    return config.loadWithoutSecret(terminal(), place).config();
+    return config.loadWithoutSecret(terminal(), place).requireData().config();
   }
 
   private static String text(StoreConfig node, Restored restored) {

@@ -88,19 +88,4 @@ final class Ambiguities {
     }
     return text;
   }
-
-  /** The other paths of a file start at its directory, which makes this one surprising. */
-  void checkDataDirectory(Path data) {
-    if (data.isAbsolute() || file.isEmpty()) {
-      return;
-    }
-    Path used = data.toAbsolutePath().normalize();
-    Path beside = file.get().toAbsolutePath().resolveSibling(data).normalize();
-    warnings.add(
-        "node.data-dir is relative to the working directory, so this node uses "
-            + used
-            + (Files.exists(used) ? "" : ", which does not exist yet")
-            + (Files.exists(beside) && !beside.equals(used) ? ", and not " + beside : "")
-            + ". Set an absolute path: started from another directory, the node has no data");
-  }
 }

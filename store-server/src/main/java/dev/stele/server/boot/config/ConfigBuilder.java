@@ -26,7 +26,10 @@ public final class ConfigBuilder {
 
   ConfigBuilder() {}
 
-  /** Sets the data directory, which is created at startup if it is missing. */
+  /**
+   * Sets the data directory, which is required, and is created at startup if it is missing. A
+   * relative path starts at the working directory.
+   */
   public ConfigBuilder dataDir(Path directory) {
     return set(Settings.NODE_DATA_DIR.name(), directory.toString());
   }
@@ -103,6 +106,7 @@ public final class ConfigBuilder {
     StoreConfig config =
         ConfigLoader.load(ConfigSources.none().withEnvironment(variables).withOverrides(overrides))
             .config();
+    DataLocation.requireSet(config);
     List<String> ignored = ServerVariables.ignored(ofProcess, all);
     if (environment == null && !ignored.isEmpty()) {
       report.accept(ignored);

@@ -137,7 +137,7 @@ final class ConfigFile {
     }
     String text = textOf(key, value);
     if (text != null) {
-      assigned.put(key, new Assigned(text, where(keyNode)));
+      assigned.put(key, new Assigned(text, where(keyNode), true));
     }
   }
 
@@ -217,5 +217,5 @@ final class ConfigFile {
   }
 
   /** The text that a source assigned to a key. */
-  record Assigned(String text, String origin) {}
+  record Assigned(String text, String origin, boolean isInFile) {}
 }

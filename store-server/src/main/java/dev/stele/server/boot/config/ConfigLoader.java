@@ -19,6 +19,9 @@ import java.util.regex.Pattern;
 
 /** Reads all sources, checks all keys, and reports everything that is wrong at once. */
 public final class ConfigLoader {
+  /** Begins the name of the temporary file in which a command keeps what a pipe delivered. */
+  public static final String PIPE_COPY_PREFIX = "stele-input-";
+
   /** An unknown variable within this edit distance of a known one is treated as a typo. */
   static final int SLIP_MAX_EDITS = 3;
 
@@ -60,7 +63,10 @@ public final class ConfigLoader {
 
   /** A pipe has no directory, so relative paths in it start at the working directory. */
   private static boolean isPipe(Path file) {
-    return file.startsWith("/proc") || file.startsWith("/dev/fd") || file.startsWith("/dev/stdin");
+    return String.valueOf(file.getFileName()).startsWith(PIPE_COPY_PREFIX)
+        || file.startsWith("/proc")
+        || file.startsWith("/dev/fd")
+        || file.startsWith("/dev/stdin");
   }
 
   /**
@@ -77,7 +83,7 @@ public final class ConfigLoader {
             problems.add(
                 new ConfigProblem(List.of(setting.name()), "(" + variable + ") is not UTF-8"));
           } else if (setting != null) {
-            assigned.put(setting.name(), new Assigned(text, "environment " + variable));
+            assigned.put(setting.name(), new Assigned(text, "environment " + variable, false));
           } else if (variable.startsWith("STELE_") && !isOfAService(variable)) {
             SpellingHint.of(variable, known.keySet().stream())
                 .filter(near -> near.distance() <= SLIP_MAX_EDITS)
@@ -108,7 +114,7 @@ public final class ConfigLoader {
       problems.add(SpellingHint.unknownKey(key, "--set"));
       return;
     }
-    assigned.put(key, new Assigned(keyValue.substring(equals + 1).strip(), "--set"));
+    assigned.put(key, new Assigned(keyValue.substring(equals + 1).strip(), "--set", false));
   }
 
   private LoadedConfig finish(Optional<Path> file) {
@@ -120,16 +126,32 @@ public final class ConfigLoader {
         faulty.add(setting.name());
       }
     }
+    DataLocation data = locateData(values, effective, file);
     Optional<StoreConfig> config =
         assemble(values, faulty, kinds(values, file), file.orElse(Path.of("")));
     if (!problems.isEmpty()) {
       throw new ConfigException(problems);
     }
     StoreConfig whole = config.orElseThrow();
-    ambiguities.checkDataDirectory(whole.node().dataDir());
     List<String> warnings = new ArrayList<>(ambiguities.warnings());
     warnings.addAll(ConfigRules.warnings(whole));
-    return new LoadedConfig(whole, effective, warnings);
+    return new LoadedConfig(whole, effective, warnings, data.problem());
+  }
+
+  /** Replaces the data directory as it was written with the directory that it means. */
+  private DataLocation locateData(
+      Values values, List<LoadedConfig.Effective> effective, Optional<Path> file) {
+    Setting<Path> key = Settings.NODE_DATA_DIR;
+    Assigned given = assigned.get(key.name());
+    DataLocation data =
+        DataLocation.of(
+            values.get(key),
+            file.filter(_ -> given != null && given.isInFile()),
+            Path.of("").toAbsolutePath());
+    values.put(key, data.directory());
+    effective.replaceAll(
+        it -> it.key().equals(key.name()) ? shown(key, data.directory(), it.origin()) : it);
+    return data;
   }
 
   /**

@@ -281,7 +281,7 @@ public final class Setting<T> {
             }
           },
           Path::toString,
-          path -> !path.toString().isEmpty());
+          path -> true);
     }
 
     /** A listen address; port 0 (any free port) is allowed only with {@code anyPort}. */

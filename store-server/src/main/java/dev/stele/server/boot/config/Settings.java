@@ -155,9 +155,10 @@ public final class Settings {
       new Setting<>(
           "node.data-dir",
           DIRECTORY,
-          Path.of("data"),
-          "The data directory. It must be on a local disk, and each node needs its own."
-              + " Use an absolute path: a relative one starts at the working directory.");
+          DataLocation.UNSET,
+          "The data directory, which a node needs to start. It must be on a local disk, and each"
+              + " node needs its own. A relative path starts at the configuration file's directory;"
+              + " a variable or --set needs an absolute path.");
 
   static final Setting<Duration> NODE_STOP_TIMEOUT =
       new Setting<>(

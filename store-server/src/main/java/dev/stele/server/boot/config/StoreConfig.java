@@ -54,7 +54,7 @@ public record StoreConfig(
     return new ConfigBuilder();
   }
 
-  /** A single-node cluster on loopback. */
+  /** A single-node cluster on loopback. It has no data directory, so no node starts with it. */
   public static StoreConfig defaults() {
     return of(Map.of());
   }

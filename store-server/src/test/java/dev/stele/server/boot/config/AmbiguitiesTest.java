@@ -51,18 +51,6 @@ final class AmbiguitiesTest {
   }
 
   @Test
-  void relativeDataDirectoryWarnsAndNamesTheDataBesideTheFile() throws IOException {
-    Path beside = Files.createDirectory(directory.resolve("store"));
-    LoadedConfig loaded = load("node: {data-dir: store}");
-    assertThat(loaded.config().node().dataDir()).isEqualTo(Path.of("store"));
-    assertThat(loaded.warnings())
-        .singleElement()
-        .asString()
-        .contains(Path.of("store").toAbsolutePath() + ", which does not exist", "not " + beside);
-    assertThat(load(ABSOLUTE).warnings()).isEmpty();
-  }
-
-  @Test
   void tildeIsTheHomeDirectoryUnlessTheLiteralPathExists() throws IOException {
     assertThat(load("node: {data-dir: ~/stele}").config().node().dataDir())
         .isEqualTo(Path.of("/home/alice/stele"));

@@ -16,8 +16,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 final class ConfigBuilderTest {
   @Test
-  void emptyBuilderYieldsDefaults() {
-    assertThat(StoreConfig.builder().build()).isEqualTo(StoreConfig.defaults());
+  void otherKeysKeepTheirDefaults() {
+    assertThat(StoreConfig.builder().dataDir(Path.of("data")).build())
+        .isEqualTo(StoreConfig.of(Map.of("node.data-dir", "data")));
   }
 
   @Test
@@ -43,6 +44,7 @@ final class ConfigBuilderTest {
   void explicitClusterNodesAreKept() {
     StoreConfig config =
         StoreConfig.builder()
+            .dataDir(Path.of("data"))
             .ports(9000)
             .set("cluster.nodes", "n0=127.0.0.1:9000/127.0.0.1:9001,n1=10.0.0.2:1/10.0.0.2:2")
             .set("cluster.secret", "0123456789abcdef")
@@ -80,7 +82,15 @@ final class ConfigBuilderTest {
   @ParameterizedTest
   @ValueSource(ints = {1, ConfigBuilder.LAST_PORT})
   void acceptsPortsAtLimits(int first) {
-    assertThat(StoreConfig.builder().ports(first).build().api().listen().port()).isEqualTo(first);
+    assertThat(
+            StoreConfig.builder()
+                .dataDir(Path.of("data"))
+                .ports(first)
+                .build()
+                .api()
+                .listen()
+                .port())
+        .isEqualTo(first);
   }
 
   @ParameterizedTest

@@ -30,11 +30,12 @@ final class ConfigReferenceTest {
 
   private static <T> String row(Setting<T> setting) {
     String value = setting.print(setting.defaultValue());
+    String shown = value.isEmpty() ? "empty" : "`" + value + "`";
     return "| `%s`<br>`%s` | %s | %s | %s |\n"
         .formatted(
             setting.name(),
             setting.environmentVariable(),
-            value.isEmpty() ? "empty" : "`" + value + "`",
+            setting == Settings.NODE_DATA_DIR ? "required" : shown,
             value.isEmpty() ? setting.accepts().replace(", or empty", "") : setting.accepts(),
             setting.doc());
   }

@@ -8,8 +8,8 @@ final class DefaultFile {
   private static final int WIDTH = 100;
 
   private static final String HEAD =
-      "The configuration of one node, with every key at its default. You can omit any"
-          + " key.\nEnvironment variables override this file, and --set section.key=value"
+      "The configuration of one node, with every key at its default. Only node.data-dir is"
+          + " required.\nEnvironment variables override this file, and --set section.key=value"
           + " overrides both.\n`stele config print` shows each effective value and its"
           + " source.\nDurations: 500ms, 10s, 5m, 1h. Sizes: 512B, 64KiB, 32MiB, 4GiB. An"
           + " unknown key is an error.";

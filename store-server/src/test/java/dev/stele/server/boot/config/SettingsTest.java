@@ -41,7 +41,7 @@ final class SettingsTest {
         row("cluster.auth", List.of("", "open", "observe"), List.of("on", "enforced")),
         row("node.leader-priority", List.of("0", "100"), List.of("-1", "101", "")),
         row("node.max-heap", List.of("0B", "32MiB", "1024GiB"), List.of("31MiB", "1025GiB")),
-        row("node.data-dir", List.of("/var/lib/stele", "."), List.of("", "a\0b")),
+        row("node.data-dir", List.of("", "/var/lib/stele", "."), List.of("a\0b")),
         row(
             "node.stop-timeout",
             List.of("0s", "10m"),
