@@ -123,6 +123,11 @@ record CopyGuard(
   }
 
   @Override
+  public boolean isReverted() {
+    return evidence.isReverted();
+  }
+
+  @Override
   public void requireRaft() throws IOException {
     history.requireRaft();
   }

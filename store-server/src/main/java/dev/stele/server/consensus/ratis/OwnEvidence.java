@@ -7,6 +7,7 @@ import dev.stele.server.lifecycle.Evidence.Own;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
@@ -21,16 +22,25 @@ public final class OwnEvidence {
 
   private final Path directory;
   private final Supplier<Own> own;
+  private final LongSupplier committed;
   private volatile Evidence evidence;
 
   /** Spares each append a look at the log. It is at most one {@link #refresh} old. */
   private volatile boolean campaigns;
 
+  /** The same for each read. */
+  private volatile boolean wasReverted;
+
   /** Belongs to the thread that calls {@link #save}. */
   private LogPosition saved;
 
-  /** Blocks on the disk. */
-  OwnEvidence(Path directory, Supplier<Own> own) throws IOException {
+  /**
+   * Blocks on the disk.
+   *
+   * @param committed this node's commit index; takes no lock
+   */
+  OwnEvidence(Path directory, Supplier<Own> own, LongSupplier committed) throws IOException {
+    this.committed = committed;
     this.directory = directory;
     this.own = own;
     Matcher line = POSITION.matcher(Marker.ACKNOWLEDGED.line(directory).orElse(""));
@@ -58,7 +68,21 @@ public final class OwnEvidence {
 
   /** Call this after new testimony, and periodically. */
   public void refresh() {
-    campaigns = evidence.mayCampaign(own());
+    Own now = own();
+    campaigns = evidence.mayCampaign(now);
+    wasReverted = evidence.isReverted(now);
+  }
+
+  /** Whether this node knows that it lacks entries that it has acknowledged. */
+  boolean isReverted() {
+    Evidence known = evidence;
+    try {
+      return (wasReverted || known.acknowledged().index() > committed.getAsLong())
+          && known.isReverted(own());
+    } catch (IllegalStateException closed) {
+      // The node cannot tell, and is about to stop.
+      return true;
+    }
   }
 
   boolean mayCampaign() {

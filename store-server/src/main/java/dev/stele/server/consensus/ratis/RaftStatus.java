@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -45,6 +46,7 @@ final class RaftStatus implements RaftView, Leadership {
   private final Ticker ticker;
   private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
   private volatile boolean started;
+  private volatile BooleanSupplier reverted = () -> false;
   private volatile Contact contact = new Contact(false, 0, 0);
   private volatile KnownVoters known = new KnownVoters(null, new Voters(Set.of(), Set.of()));
 
@@ -53,6 +55,10 @@ final class RaftStatus implements RaftView, Leadership {
     this.division = division;
     this.age = age;
     this.ticker = ticker;
+  }
+
+  void revertedWhile(BooleanSupplier condition) {
+    reverted = condition;
   }
 
   /** Ratis has opened its log; no status is available before this. */
@@ -69,6 +75,11 @@ final class RaftStatus implements RaftView, Leadership {
   public boolean leaderReady() {
     DivisionInfo info = division.getInfo();
     return started && info.isLeader() && info.isLeaderReady();
+  }
+
+  @Override
+  public boolean isReverted() {
+    return started && reverted.getAsBoolean();
   }
 
   @Override

@@ -234,7 +234,8 @@ public final class RatisNode {
   }
 
   private OwnEvidence ownEvidence(Lifecycle lifecycle) throws IOException {
-    OwnEvidence own = new OwnEvidence(settings.raftDirectory(), this::sample);
+    OwnEvidence own =
+        new OwnEvidence(settings.raftDirectory(), this::sample, () -> view().committedIndex());
     if (!lifecycle.mayBeCopy()) {
       own.update(known -> known.asked().called());
     }
@@ -299,6 +300,7 @@ public final class RatisNode {
       close();
       throw new IOException("cannot start Raft on " + settings.raftListen(), e);
     }
+    status.revertedWhile(evidence::isReverted);
     status.started();
     started = true;
     settings.nodes().forEach(this::logIfOutdated);

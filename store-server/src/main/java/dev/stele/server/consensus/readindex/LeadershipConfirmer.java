@@ -119,6 +119,7 @@ public final class LeadershipConfirmer {
   public Optional<Vote> vote() {
     return history
         .get()
+        .filter(_ -> !raft.isReverted())
         .map(own ->
             new Vote(memberId, raft.term(), groupId + '/' + own.clusterId() + '/' + own.epoch()));
   }
@@ -198,6 +199,13 @@ public final class LeadershipConfirmer {
     if (raft.term() != start.term()) {
       deposed.record(nanos, TimeUnit.NANOSECONDS);
       batch.answered(notLeader("this node has moved to a higher term"));
+      return;
+    }
+    // Checked last, because the node may have learned this during the round.
+    if (raft.isReverted()) {
+      failed.record(nanos, TimeUnit.NANOSECONDS);
+      batch.answered(
+          new NotConfirmed(Reason.NO_QUORUM, "the leader lacks entries that it has acknowledged"));
       return;
     }
     confirmed.record(nanos, TimeUnit.NANOSECONDS);

@@ -40,7 +40,8 @@ public final class RaftPeerAnswers implements PeerQueries {
 
   @Override
   public long currentTerm() {
-    return raft.term();
+    // No leader has term 0.
+    return raft.isReverted() ? 0 : raft.term();
   }
 
   @Override

@@ -15,6 +15,14 @@ public interface RaftView {
   /** Whether this node leads and has applied an entry of its own term. */
   boolean leaderReady();
 
+  /**
+   * Whether this node knows that it lacks entries that it has acknowledged. It may also have
+   * forgotten a later term, so its own term confirms no leader.
+   */
+  default boolean isReverted() {
+    return false;
+  }
+
   /** Index of the last entry that this node knows to be committed. */
   long committedIndex();
 

@@ -11,6 +11,7 @@ import java.util.Set;
 final class FakeRaft implements RaftView {
   long term = 5;
   boolean ready = true;
+  boolean reverted;
   long committed = 40;
   Voters voters = new Voters(Set.of("n0", "n1", "n2"), Set.of());
   Optional<String> leader = Optional.of("n0");
@@ -27,6 +28,11 @@ final class FakeRaft implements RaftView {
   public boolean leaderReady() {
     asked.add("ready");
     return ready;
+  }
+
+  @Override
+  public boolean isReverted() {
+    return reverted;
   }
 
   @Override

@@ -106,6 +106,19 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
+  void nodeThatKnowsItWasRevertedConfirmsNothing() {
+    Vote follower = vote("n1", 5);
+    CompletableFuture<IndexAnswer> begun = confirm();
+
+    raft.reverted = true;
+
+    queries.get(0).yes();
+    assertThat(begun.getNow(null)).isInstanceOf(NotConfirmed.class);
+    assertThat(rounds.confirmByVote(follower)).isEmpty();
+    assertThat(rounds.vote()).isEmpty();
+  }
+
+  @Test
   void voteThatDoesNotCountLeadsToOrdinaryRound() {
     CompletableFuture<IndexAnswer> answer = rounds.confirm(vote("learner", 5), ticker.in(1_000));
     assertThat(answer).isNotDone();

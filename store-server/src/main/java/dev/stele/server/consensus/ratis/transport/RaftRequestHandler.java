@@ -244,10 +244,13 @@ final class RaftRequestHandler {
     });
   }
 
-  /** The index carries this node's wall clock. Release 0.4.0 leaves it at 0, and ignores it. */
+  /**
+   * The index carries this node's wall clock. Release 0.4.0 leaves it at 0, and ignores it. A
+   * reverted node may have forgotten a later term, so it reports 0, which confirms no leader.
+   */
   private MessageLite term() {
     return TermIndexProto.newBuilder()
-        .setTerm(division().getInfo().getCurrentTerm())
+        .setTerm(settings.history().isReverted() ? 0 : division().getInfo().getCurrentTerm())
         .setIndex(System.currentTimeMillis())
         .build();
   }

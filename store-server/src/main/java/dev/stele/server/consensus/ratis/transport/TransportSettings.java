@@ -101,13 +101,19 @@ public record TransportSettings(
   /** Throws for a request that would mix another history into this node's. Never blocks. */
   public interface HistoryCheck {
     /**
-     * Throws unless this node takes part in Raft. Without connections it neither votes nor stores.
+     * Throws unless this node takes part in Raft. Without Raft connections it neither votes nor
+     * stores.
      */
     default void requireRaft() throws IOException {}
 
     /** Whether a leader may begin to send its log. An only voter is elected without asking. */
     default boolean mayAppend(RaftPeerId follower) {
       return true;
+    }
+
+    /** Whether this node knows that it lacks entries that it has acknowledged. */
+    default boolean isReverted() {
+      return false;
     }
 
     /** An authenticated peer was refused, because it expects another node at this address. */
