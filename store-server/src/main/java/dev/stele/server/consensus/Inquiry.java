@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * Asks the peers what they know about this node, and acts on the {@link Evidence}. As a {@link
  * Witness}, answers their inquiries, and remembers a copy that has asked. Any thread.
  *
- * <p>Its lock is never held while the disk is written, because answers arrive on event loops.
+ * <p>Its lock is never held while the disk is written, because answers can arrive on event loops.
  */
 final class Inquiry implements Witness {
   private static final Logger LOG = LoggerFactory.getLogger(Inquiry.class);
@@ -61,6 +61,7 @@ final class Inquiry implements Witness {
   private final MembershipParts parts;
   private final RatisNode raft;
   private final OwnEvidence evidence;
+  private final CopyQuestions questions;
   private final long process = new SecureRandom().nextLong() | 1;
   private final String self;
   private final Set<String> inFlight = new HashSet<>();
@@ -78,6 +79,8 @@ final class Inquiry implements Witness {
     this.evidence = raft.evidence();
     this.self = parts.settings().selfId();
     this.lastNanos = parts.ticker().nanos();
+    this.questions = new CopyQuestions(parts, this);
+    raft.inquiries().answerWith(questions::answer);
   }
 
   /** One thread calls this periodically. May block on the disk. */
@@ -111,8 +114,8 @@ final class Inquiry implements Witness {
         ? Optional.of(
             "this node has acknowledged entry "
                 + known.acknowledged().index()
-                + ", but runs on an earlier copy of its data. Until it has caught up, it votes only"
-                + " if all voters are running")
+                + ", but runs on an earlier copy of its data. Until it has caught up, it confirms"
+                + " no reads, and votes only if all voters are running")
         : Optional.empty();
   }
 
@@ -152,7 +155,7 @@ final class Inquiry implements Witness {
       String suspectAt = isSuspect ? place() : "";
       peers.stream().filter(inFlight::add).forEach(peer -> ask(peer, suspectAt));
       giveWay(known, own);
-      explain(!isEager && !known.isReached() && own.voters().size() > 2);
+      explain(!isEager && !known.isReached() && !known.mayCampaign(own) && own.voters().size() > 2);
     }
   }
 
@@ -189,8 +192,8 @@ final class Inquiry implements Witness {
           .addKeyValue("node", self)
           .log(
               "not campaigning, because no peer has reached this process at {}. Start the other"
-                  + " nodes, and check that their API ports and this one are reachable",
-              parts.settings().self().api());
+                  + " nodes, and check that their Raft ports and this one are reachable",
+              parts.settings().self().raft());
       hasExplained = true;
     }
     hasExplained &= !follows();
@@ -198,22 +201,21 @@ final class Inquiry implements Witness {
 
   private void ask(String peer, String suspectAt) {
     Question question = new Question.Inquire(parts.identity().raftId(), process, suspectAt);
-    CompletableFuture<Answer> unused =
-        parts
-            .peers()
-            .ask(peer, question)
-            .whenComplete((answer, failure) -> unlessClosed(() -> ended(peer, answer)));
+    var _ =
+        questions.ask(peer, question).thenAccept(reply -> unlessClosed(() -> ended(peer, reply)));
   }
 
-  private synchronized void ended(String peer, @Nullable Answer answer) {
+  private synchronized void ended(String peer, CopyQuestions.Reply reply) {
     inFlight.remove(peer);
     long now = parts.ticker().nanos();
     Long before = endedNanos.put(peer, now);
     long millis = before == null ? 0 : Duration.ofNanos(now - before).toMillis();
     Testimony testimony =
-        answer == null || !answer.status().member().equals(peer)
-            ? Testimony.SILENCE
-            : testimony(answer);
+        reply
+            .answer()
+            .filter(it -> it.status().member().equals(peer))
+            .map(this::testimony)
+            .orElse(reply.isWithheld() ? Testimony.WITHHELD : Testimony.SILENCE);
     Own own = evidence.own();
     evidence.update(known -> known.answered(own, peer, testimony, millis));
     if (endedNanos.keySet().containsAll(peers())) {
@@ -315,12 +317,12 @@ final class Inquiry implements Witness {
   public CompletableFuture<Optional<Participant>> callBack(
       String raftId, long asker, String suspectAt) {
     String node = RaftIds.node(raftId);
-    return parts
-        .peers()
+    return questions
         .ask(node, new Question.Status())
-        .handle((answer, failure) -> {
+        .thenApply(reply -> {
           Optional<Participant> found =
-              Optional.ofNullable(answer)
+              reply
+                  .answer()
                   .map(Answer::status)
                   .filter(it -> it.raftId().equals(raftId))
                   .filter(it -> it.log().process() == asker || MoveRecorder.takesPart(raft, it))
@@ -334,12 +336,12 @@ final class Inquiry implements Witness {
 
   private String describe(String node, String place, Optional<Participant> found) {
     String printable = place.replaceAll("[^ -~]", "?");
-    return "%s runs as %s, but %s responds at that node's address %s%s"
+    return "%s runs as %s, but %s responds at that node's Raft address %s%s"
         .formatted(
             printable.substring(0, Math.min(printable.length(), MAX_PLACE_CHARS)),
             node,
             found.isPresent() ? "another process" : "nothing",
-            raft.cluster().address(node).map(NodeAddress::api).orElse(""),
+            raft.cluster().address(node).map(NodeAddress::raft).orElse(""),
             found.isPresent() ? "" : ". It is a clone, or that address is blocked");
   }
 

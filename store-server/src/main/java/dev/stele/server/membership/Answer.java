@@ -2,6 +2,7 @@
 package dev.stele.server.membership;
 
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Witness;
 import java.util.Optional;
 
 /**
@@ -27,6 +28,10 @@ public record Answer(
    */
   public record CallBack(boolean responded, long process, LogPosition last) {
     public static final CallBack NOBODY = new CallBack(false, 0, new LogPosition(0, 0));
+
+    public static CallBack of(Optional<Witness.Participant> found) {
+      return found.map(it -> new CallBack(true, it.id(), it.last())).orElse(NOBODY);
+    }
   }
 
   public static Answer of(PeerStatus status) {

@@ -5,6 +5,7 @@ import dev.stele.server.lifecycle.MoveRules.Instance;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
+import dev.stele.server.port.Witness;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -84,6 +85,19 @@ public record PeerStatus(
     /** Of a relay. Unlike an empty log, it does not end at {@link LogPosition#NONE}. */
     public static final Log NONE =
         new Log("", 0, 0, new LogPosition(0, 0), LogPosition.NONE, new LogPosition(0, 0));
+
+    /**
+     * This node's log, for the caller with this Raft id.
+     *
+     * @throws IllegalStateException if Raft has closed the log
+     */
+    public static Log of(String clusterId, Witness witness, String caller) {
+      // In this order, so that the log reaches what it calls committed.
+      LogPosition committed = witness.committed();
+      LogPosition acknowledged = witness.committedBy(caller);
+      Witness.Participant own = witness.own();
+      return new Log(clusterId, own.id(), witness.voters(), own.last(), committed, acknowledged);
+    }
   }
 
   public String raftId() {

@@ -86,12 +86,15 @@ public final class Peers {
   }
 
   private long deadlineNanos(Question question) {
-    Duration timeout =
-        switch (question) {
-          case FirstStart _, SetAside _ -> STARTUP_TIMEOUT;
-          case Status _ -> CALL_BACK_TIMEOUT;
-          case Repair _, Claim _, Identify _, CheckIn _, Move _, Invite _, Inquire _ -> TIMEOUT;
-        };
-    return ticker.nanos() + timeout.toNanos();
+    return ticker.nanos() + timeout(question).toNanos();
+  }
+
+  /** How long a caller waits for the answer. */
+  public static Duration timeout(Question question) {
+    return switch (question) {
+      case FirstStart _, SetAside _ -> STARTUP_TIMEOUT;
+      case Status _ -> CALL_BACK_TIMEOUT;
+      case Repair _, Claim _, Identify _, CheckIn _, Move _, Invite _, Inquire _ -> TIMEOUT;
+    };
   }
 }

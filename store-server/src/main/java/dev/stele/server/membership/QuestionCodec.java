@@ -23,6 +23,7 @@ import dev.stele.server.membership.Question.SetAside;
 import dev.stele.server.membership.Question.Status;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.NodeAddress;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -39,6 +40,23 @@ public final class QuestionCodec {
     BelongingRequest.Builder out = BelongingRequest.newBuilder().setGroupId(groupId);
     questions.forEach(question -> write(question, out));
     return out.build();
+  }
+
+  /** For the Raft port, whose handshake has already checked the Raft group. */
+  public static byte[] toBytes(Question question) {
+    return encode("", List.of(question)).toByteArray();
+  }
+
+  public static byte[] toBytes(Answer answer) {
+    return encode(answer).toByteArray();
+  }
+
+  public static Question question(byte[] bytes) throws IOException {
+    return decode(BelongingRequest.parseFrom(bytes), false).questions().getFirst();
+  }
+
+  public static Answer answer(byte[] bytes) throws IOException {
+    return decode(BelongingResponse.parseFrom(bytes));
   }
 
   private static void write(Question question, BelongingRequest.Builder out) {

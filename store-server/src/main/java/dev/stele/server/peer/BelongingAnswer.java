@@ -18,7 +18,6 @@ import dev.stele.server.membership.PeerStatus.Phase;
 import dev.stele.server.membership.PeerStatus.View;
 import dev.stele.server.membership.Question;
 import dev.stele.server.membership.Request;
-import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Moves;
 import dev.stele.server.port.NodeAddress;
@@ -211,12 +210,8 @@ final class BelongingAnswer {
         || membership.repairs().filter(it -> it.raftIds().contains(raftId)).isEmpty()) {
       return Optional.empty();
     }
-    return witness.map(it ->
-        it.callBack(raftId, inquiry.process(), inquiry.suspectAt())
-            .thenApply(found ->
-                found
-                    .map(process -> new CallBack(true, process.id(), process.last()))
-                    .orElse(CallBack.NOBODY)));
+    return witness.map(
+        it -> it.callBack(raftId, inquiry.process(), inquiry.suspectAt()).thenApply(CallBack::of));
   }
 
   private PeerStatus describe() {
@@ -269,13 +264,8 @@ final class BelongingAnswer {
 
   /** Raft closes its log before the node stops serving. No index may stand for an unknown one. */
   private Log log(Moves moves) {
-    String clusterId = moves.clusterId();
-    Witness witness = moves.witness();
     try {
-      LogPosition committed = witness.committed();
-      LogPosition acknowledged = witness.committedBy(request.raftId());
-      Witness.Participant own = witness.own();
-      return new Log(clusterId, own.id(), witness.voters(), own.last(), committed, acknowledged);
+      return Log.of(moves.clusterId(), moves.witness(), request.raftId());
     } catch (IllegalStateException closed) {
       throw new RefusedException(Reason.NO_QUORUM, "", "has closed its log: ask again");
     }

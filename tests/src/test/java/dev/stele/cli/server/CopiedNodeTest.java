@@ -13,7 +13,9 @@ import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.server.testing.proxy.TcpProxy;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -145,16 +147,18 @@ final class CopiedNodeTest {
   void aLeaderThatItsMembersCannotReachAtItsAddressGivesWay() throws Exception {
     start(3);
     cluster.stop(0);
-    String api = MovedConfigs.elsewhere(0).api();
-    cluster.stop(2);
-    cluster.restart(0, old -> unchanged(0).set("api.listen", api).build());
-    cluster.restart(2);
-    await()
-        .atMost(TIMEOUT)
-        .until(() -> {
-          LocalRelay.stele("cluster", "transfer", "n0", "--endpoints", endpoint(1));
-          return cluster.leader().equals(OptionalInt.of(0));
-        });
+    String raft = MovedConfigs.elsewhere(0).raft();
+    InetSocketAddress listed =
+        TcpProxy.Route.to(configs.get(0).cluster().nodes().getFirst().raft()).server();
+    try (var _ = new TcpProxy(listed, () -> TcpProxy.Route.to(raft))) {
+      cluster.restart(0, old -> unchanged(0).set("raft.listen", raft).build());
+      await()
+          .atMost(TIMEOUT)
+          .until(() -> {
+            LocalRelay.stele("cluster", "transfer", "n0", "--endpoints", endpoint(1));
+            return cluster.leader().equals(OptionalInt.of(0));
+          });
+    }
 
     await().atMost(TIMEOUT).until(() -> cluster.leader().orElse(0) != 0);
 
@@ -165,11 +169,30 @@ final class CopiedNodeTest {
   void theDoctorDoesNotTakeAMemberWithABlockedAddressForACertainClone() throws Exception {
     start(3);
     IntStream.range(0, 3).forEach(cluster::kill);
-    String api = MovedConfigs.elsewhere(0).api();
-    cluster.restart(0, old -> unchanged(0).set("api.listen", api).build());
+    String raft = MovedConfigs.elsewhere(0).raft();
+    cluster.restart(0, old -> unchanged(0).set("raft.listen", raft).build());
     cluster.restart(1);
 
     awaitDoctor(1, "runs as n0", "or that address is blocked", "make its address reachable");
+  }
+
+  @Test
+  void aQuorumThatReachesOnlyRaftPortsElectsALeaderThatServesItsOwnClients() throws Exception {
+    start(3);
+    IntStream.range(0, 3).forEach(cluster::kill);
+    List<String> apis = List.of(MovedConfigs.elsewhere(0).api(), MovedConfigs.elsewhere(1).api());
+
+    cluster.restart(0, old -> unchanged(0).set("api.listen", apis.get(0)).build());
+    cluster.restart(1, old -> unchanged(1).set("api.listen", apis.get(1)).build());
+
+    await().atMost(TIMEOUT).until(() -> cluster.leader().isPresent());
+    String leader = apis.get(cluster.leader().orElseThrow());
+    try (StoreClient client =
+        LocalRelay.client(List.of(leader)).discovery(false).requestTimeout(TIMEOUT).build()) {
+      LocalRelay.put(client, "app/later", "written");
+      assertThat(LocalRelay.read(client, "app/later", ReadMode.linearizable()))
+          .isEqualTo("written");
+    }
   }
 
   private void start(int nodes) throws InterruptedException {

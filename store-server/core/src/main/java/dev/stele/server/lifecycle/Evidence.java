@@ -31,14 +31,19 @@ public record Evidence(
   /** A leader gives way once a quorum has failed to reach it for this long. */
   public static final long UNREACHABLE_MILLIS = 6_000;
 
+  /** A process stops waiting for an answer that a peer has withheld for this long. */
+  public static final long WITHHELD_MILLIS = 2_000;
+
   /**
    * A peer's latest testimony.
    *
    * @param committed the last entry that it has called committed, unless it has since lost that
    * @param missedMillis for how long it has found nobody at this node's address
+   * @param withheldMillis for how long it has responded without answering
    */
-  public record Heard(Testimony testimony, LogPosition committed, long missedMillis) {
-    private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0);
+  public record Heard(
+      Testimony testimony, LogPosition committed, long missedMillis, long withheldMillis) {
+    private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0, 0);
 
     private Heard then(Testimony next, long elapsedMillis) {
       // A peer forgets its commit index when it restarts.
@@ -46,12 +51,15 @@ public record Evidence(
       // An only voter may be a reverted first member, whose entries no other voter has.
       LogPosition stated = next.voters() == 1 ? LogPosition.NONE : next.committed();
       boolean missesAgain = next.found() == Found.NOBODY && testimony.found() == Found.NOBODY;
+      boolean withholdsAgain =
+          next.found() == Found.WITHHELD && testimony.found() == Found.WITHHELD;
       // One pause of this process must not suffice.
       long missed = missedMillis + Math.min(elapsedMillis, UNREACHABLE_MILLIS / 2);
       return new Heard(
           next,
           isKept ? later(committed, stated) : stated,
-          missesAgain ? Math.min(missed, UNREACHABLE_MILLIS) : 0);
+          missesAgain ? Math.min(missed, UNREACHABLE_MILLIS) : 0,
+          withholdsAgain ? Math.min(withheldMillis + elapsedMillis, WITHHELD_MILLIS) : 0);
     }
   }
 
@@ -170,7 +178,7 @@ public record Evidence(
 
   /** Of two voters, neither can be elected without the other, which then has to take any leader. */
   public boolean mayCampaign(Own own) {
-    return (isReached || own.voters().size() <= 2 || isPresumedReachable(own))
+    return (isReached || own.voters().size() <= 2 || isPresumedReachable(own) || hasOnlySilence())
         && twinWitness().isEmpty()
         && objectionToVote(own, own.last()).isEmpty();
   }
@@ -185,6 +193,15 @@ public record Evidence(
     return heard.values().stream().anyMatch(it -> it.testimony().found() == Found.UNCHECKED)
         && heard.values().stream().noneMatch(hasJustMissed)
         && !isUnreachable(own);
+  }
+
+  /**
+   * Silence is no evidence, so a peer that could vote delays the campaign only briefly. A peer that
+   * does not respond at all cannot vote, and gets the question first when it returns.
+   */
+  private boolean hasOnlySilence() {
+    return heard.values().stream().anyMatch(it -> it.withheldMillis() >= WITHHELD_MILLIS)
+        && heard.values().stream().noneMatch(it -> it.testimony().found() == Found.NOBODY);
   }
 
   /**

@@ -35,17 +35,19 @@ public record Testimony(
     NOBODY,
     /** The peer cannot check: it is restarting, or has missed this node's addition or move. */
     UNCHECKED,
-    /** The peer did not respond. */
+    /** The peer responds on its Raft port, and so may vote, but did not answer the question. */
+    WITHHELD,
+    /** The peer did not respond at all, so no vote request would reach it either. */
     NO_ANSWER
   }
 
-  public static final Testimony SILENCE =
-      new Testimony(
-          Optional.empty(),
-          LogPosition.NONE,
-          LogPosition.NONE,
-          0,
-          0,
-          Found.NO_ANSWER,
-          LogPosition.NONE);
+  public static final Testimony SILENCE = none(Found.NO_ANSWER);
+
+  /** For example, the peer runs release 1.2.0, and its API port is blocked. */
+  public static final Testimony WITHHELD = none(Found.WITHHELD);
+
+  private static Testimony none(Found why) {
+    return new Testimony(
+        Optional.empty(), LogPosition.NONE, LogPosition.NONE, 0, 0, why, LogPosition.NONE);
+  }
 }

@@ -98,6 +98,34 @@ final class EvidenceTest {
   }
 
   @Test
+  void aPeerThatRespondsWithoutAnsweringDelaysTheCampaignOnlyBriefly() {
+    Evidence known =
+        ASKED
+            .answered(OWN, "c", Testimony.SILENCE, 0)
+            .answered(OWN, "b", Testimony.WITHHELD, 60_000);
+    known = known.answered(OWN, "b", Testimony.WITHHELD, Evidence.WITHHELD_MILLIS - 1);
+    assertThat(known.mayCampaign(OWN)).isFalse();
+    known = known.answered(OWN, "b", Testimony.WITHHELD, 1);
+    assertThat(known.mayCampaign(OWN)).isTrue();
+    assertThat(known.answered(OWN, "c", finds(Found.NOBODY, 0), 0).mayCampaign(OWN)).isFalse();
+  }
+
+  @Test
+  void noSilenceMakesAProcessLookLikeAClone() {
+    Evidence known = ASKED.called();
+    for (int round = 0; round < 10; round++) {
+      known =
+          known
+              .answered(OWN, "b", Testimony.WITHHELD, 60_000)
+              .answered(OWN, "c", Testimony.SILENCE, 60_000);
+    }
+    assertThat(known.mayCampaign(OWN)).isTrue();
+    assertThat(known.givesWay(OWN)).isFalse();
+    assertThat(known.isMissed()).isFalse();
+    assertThat(known.damage(OWN)).isEmpty();
+  }
+
+  @Test
   void aTwinPreventsACampaignEvenOfOneOfTwoVoters() {
     Evidence known = ASKED.called().answered(OWN, "b", finds(Found.TWIN, 0), 0);
     assertThat(known.mayCampaign(OWN)).isFalse();

@@ -151,6 +151,28 @@ final class LifecycleExplorationTest {
     assertThat(result.limits()).containsExactly(Limit.UNWITNESSED_COPY);
   }
 
+  @ParameterizedTest(name = "{0} members, of which {1} found the cluster")
+  @CsvSource({"3, 3, 6000", "3, 1, 2000", "5, 5, 1000"})
+  void anIntactQuorumElectsALeaderAlthoughPeersWithholdTheirAnswers(
+      int size, int founders, int walks) {
+    int simulations = Integer.getInteger("simulations", 1);
+    long seed = simulations > 1 ? Seeds.ofRun() : COPY_SEED;
+
+    CopySampling sampling = new CopySampling(size, founders, null).withSilence();
+
+    assertThat(sampling.run(walks * simulations, seed).counterexample()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "SILENCE_PREVENTS_A_CAMPAIGN, writes do not resume",
+    "ABSENT_PEER_IS_NOT_ASKED_AGAIN, a clone that no peer calls is elected"
+  })
+  void eachMutantOfTheRuleForSilenceHasACounterexample(CopyMutant mutant, String rule) {
+    assertThat(new CopySampling(3, 3, mutant).withSilence().violating(rule, 200_000, COPY_SEED))
+        .isPresent();
+  }
+
   @ParameterizedTest
   @CsvSource({
     "LAGGING_NODE_VOTES, 3, a leader lacks an acknowledged write",

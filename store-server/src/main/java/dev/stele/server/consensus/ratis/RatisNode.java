@@ -13,6 +13,7 @@ import dev.stele.server.consensus.ratis.patch.AppliedEntryEvictor;
 import dev.stele.server.consensus.ratis.patch.CommitSignal;
 import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
+import dev.stele.server.consensus.ratis.transport.Inquiries;
 import dev.stele.server.consensus.ratis.transport.RaftRoles;
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
 import dev.stele.server.consensus.ratis.transport.TransportType;
@@ -323,6 +324,10 @@ public final class RatisNode {
   /** What the peers know about this node. */
   public OwnEvidence evidence() {
     return evidence;
+  }
+
+  public Inquiries inquiries() {
+    return TransportType.inquiries(server);
   }
 
   public LogPositions positions() {

@@ -20,6 +20,9 @@ final class Answers {
   /** By member: how many times in a row it has found nobody at this member's address. */
   final int[] misses;
 
+  /** By member: how many times in a row it has responded without an answer. */
+  final int[] withheld;
+
   /** By member: the index of its configuration, if that is committed and has several voters. */
   final int[] sharedSince;
 
@@ -36,6 +39,7 @@ final class Answers {
     hasAnswered = new boolean[members];
     logs = new Log[members];
     misses = new int[members];
+    withheld = new int[members];
     sharedSince = new int[members];
   }
 }

@@ -26,7 +26,7 @@ record CopyAccidents(CopyWorld world) {
       case REVERT -> machine.images.size() > 1;
       case CLONE, CLONE_WITH_ADDRESS ->
           !machine.isSpare && !world.spare(machine.member).isAddressed;
-      case RECOVER -> true;
+      case WITHHOLD, RECOVER -> true;
     };
   }
 
@@ -53,6 +53,7 @@ record CopyAccidents(CopyWorld world) {
       }
       case GROW -> world.raft.grow(machine);
       case PROGRESS -> progress(machine);
+      case WITHHOLD -> machine.withholds = true;
       case ANNOUNCE -> world.raft.announce(machine, spare);
       case CRASH -> {
         machine.stop();

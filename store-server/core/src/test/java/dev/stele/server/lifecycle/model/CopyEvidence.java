@@ -67,9 +67,11 @@ record CopyEvidence(CopyWorld world) {
     for (int member = 0; member < world.size; member++) {
       if (member != asker.member && asker.lists(member)) {
         Machine peer = reaches.test(member) ? world.callee(asker, member) : null;
+        boolean withholds = peer != null && peer.withholds;
         // An empty node has no cluster id, so its answer does not count.
-        peer = peer == null || peer.log == null ? null : peer;
-        Testimony testimony = peer == null ? Testimony.SILENCE : testimony(peer, asker, callsBack);
+        peer = peer == null || peer.log == null || withholds ? null : peer;
+        Testimony testimony = peer == null ? silence(withholds) : testimony(peer, asker, callsBack);
+        asker.answers.withheld[member] = withholds ? asker.answers.withheld[member] + 1 : 0;
         asker.evidence = asker.evidence.answered(own, IDS.get(member), testimony, PERIOD_MILLIS);
         if (testimony.found() == Found.UNCHECKED
             && has(CopyMutant.UNCHECKED_ADDRESS_COUNTS_AS_REACHED)) {
@@ -81,6 +83,13 @@ record CopyEvidence(CopyWorld world) {
     asker.evidence = asker.evidence.asked();
     asker.answers.areComplete = true;
     maintain(asker);
+  }
+
+  private Testimony silence(boolean isWithheld) {
+    return (isWithheld && !has(CopyMutant.SILENCE_PREVENTS_A_CAMPAIGN))
+            || has(CopyMutant.ABSENT_PEER_IS_NOT_ASKED_AGAIN)
+        ? Testimony.WITHHELD
+        : Testimony.SILENCE;
   }
 
   /** What a node does several times a second. */

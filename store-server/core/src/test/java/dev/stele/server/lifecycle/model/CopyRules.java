@@ -148,7 +148,10 @@ final class CopyRules {
     if (isForked || isLone(leader, conflicts)) {
       return;
     }
-    if (!leader.isAddressed && leader.voters() > 2 && !seemsCutOffFromSome(leader.answers)) {
+    if (!leader.isAddressed
+        && leader.voters() > 2
+        && !seemsCutOffFromSome(leader.answers)
+        && !hasOnlySilence(leader.answers)) {
       violate("a clone that no peer calls is elected");
     } else if (conflicts) {
       fork(
@@ -163,6 +166,12 @@ final class CopyRules {
   private static boolean seemsCutOffFromSome(Answers answers) {
     return answers.unchecked != 0
         && IntStream.of(answers.misses).allMatch(it -> it == 0 || it >= LASTING_MISSES);
+  }
+
+  /** A real member gets no more than this from peers that keep withholding their answers. */
+  private static boolean hasOnlySilence(Answers answers) {
+    return IntStream.of(answers.withheld).anyMatch(it -> it > 1)
+        && IntStream.of(answers.misses).allMatch(it -> it == 0);
   }
 
   /** Whether a peer has shown a term that {@code voter} once had committed, and now lacks. */
@@ -281,18 +290,26 @@ final class CopyRules {
   /** No message has been lost for a long time. */
   void atEnd() {
     List<Machine> leaders = world.machines.stream().filter(Machine::leads).toList();
+    // An intact quorum needs no answers to elect a leader. All other repairs do.
+    boolean allAnswer = world.machines.stream().noneMatch(it -> it.takesPart() && it.withholds);
     for (Machine one : leaders) {
-      if (leaders.stream().anyMatch(other -> other != one && meets(one, other))) {
+      if (allAnswer && leaders.stream().anyMatch(other -> other != one && meets(one, other))) {
         violate("two leaders that are in contact keep serving");
       }
     }
-    if (isForked || !(isQuorum(this::isIntact) || allVotersArePresent())) {
+    if (isForked || !(isQuorum(this::isIntact) || (allAnswer && allVotersArePresent()))) {
       return;
     }
     Machine leader = leaders.stream().filter(it -> it.log == acknowledged).findAny().orElse(null);
     if (leader == null) {
       violate("writes do not resume");
-    } else if (leader.voters() > 2
+    } else if (allAnswer) {
+      requireRepairs(leader);
+    }
+  }
+
+  private void requireRepairs(Machine leader) {
+    if (leader.voters() > 2
         && running().noneMatch(it -> world.addressed(it, leader.member) == leader)) {
       violate("a leader that no member reaches does not give way");
     } else if (IntStream.range(0, world.size)

@@ -25,6 +25,7 @@ public final class CopySampling {
   private final int size;
   private final int founders;
   private final @Nullable CopyMutant mutant;
+  private boolean hasSilence;
 
   /**
    * @param limits those that have excused a violation
@@ -38,6 +39,12 @@ public final class CopySampling {
     this.size = size;
     this.founders = founders;
     this.mutant = mutant;
+  }
+
+  /** In each walk, some machines come to withhold their answers. */
+  public CopySampling withSilence() {
+    hasSilence = true;
+    return this;
   }
 
   /** Stops at the first counterexample, and removes the steps that it does not need. */
@@ -79,7 +86,10 @@ public final class CopySampling {
     }
     int firstCopy = random.nextInt(length);
     for (int tries = 0; steps.size() < length && tries < 50 * length; tries++) {
-      CopyStep.Kind kind = KINDS.get(random.nextInt(KINDS.size()));
+      CopyStep.Kind kind =
+          hasSilence && random.nextInt(30) == 0
+              ? CopyStep.Kind.WITHHOLD
+              : KINDS.get(random.nextInt(KINDS.size()));
       int peers =
           random.nextInt(1 << size) | (random.nextBoolean() ? random.nextInt(1 << size) : 0);
       CopyStep step = new CopyStep(kind, random.nextInt(2 * size), peers, random.nextInt(CHOICES));

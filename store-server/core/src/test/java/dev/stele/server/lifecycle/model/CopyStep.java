@@ -20,6 +20,8 @@ record CopyStep(Kind kind, int machine, int peers, int choice) {
     GROW(6),
     /** The same between questions and appends that reach everyone, so that walks get far. */
     PROGRESS(8),
+    /** The machine answers no more questions, not even in the recovery, but stays in Raft. */
+    WITHHOLD(0),
     /** The leader is told of a clone's addresses, as if its member had moved. */
     ANNOUNCE(2),
 

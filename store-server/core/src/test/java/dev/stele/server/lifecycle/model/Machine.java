@@ -58,6 +58,9 @@ final class Machine {
   /** Whether a peer has, or has had, this machine's address for the member. */
   boolean isAddressed;
 
+  /** See {@link CopyStep.Kind#WITHHOLD}. */
+  boolean withholds;
+
   /** Whether it has ever started on an earlier disk. */
   boolean isCopy;
 

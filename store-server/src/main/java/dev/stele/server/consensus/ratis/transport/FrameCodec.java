@@ -45,8 +45,8 @@ final class FrameCodec extends ByteToMessageDecoder {
   private Runnable partial = () -> {};
 
   /** The peer has authenticated, and may now send large frames. */
-  void proved() {
-    maxBytes = MAX_BYTES;
+  void proved(int maxFrameBytes) {
+    maxBytes = maxFrameBytes;
   }
 
   /** Runs {@code listener} whenever bytes have arrived that do not complete their frame. */
@@ -88,6 +88,25 @@ final class FrameCodec extends ByteToMessageDecoder {
     @Override
     public void writeTo(CodedOutputStream out) throws IOException {
       message.writeTo(out);
+    }
+  }
+
+  /** A message that is already encoded. */
+  static final class Encoded implements Payload {
+    private final byte[] bytes;
+
+    Encoded(byte[] bytes) {
+      this.bytes = bytes;
+    }
+
+    @Override
+    public int size() {
+      return bytes.length;
+    }
+
+    @Override
+    public void writeTo(CodedOutputStream out) throws IOException {
+      out.writeRawBytes(bytes);
     }
   }
 
@@ -163,7 +182,7 @@ final class FrameCodec extends ByteToMessageDecoder {
     ELECTION(5),
     APPEND(6),
     INSTALL(7),
-    /** The response to one of the four requests above, or to {@link #TERM}. */
+    /** The response to one of the four requests above, to {@link #TERM} or to a question. */
     ANSWER(8),
     /** An error message, sent instead of a response. */
     FAILURE(9),
@@ -177,7 +196,9 @@ final class FrameCodec extends ByteToMessageDecoder {
     /** A request is still arriving. Sent only to a caller that has asked for it in its claim. */
     PROGRESS(12),
     /** Clients of the called node wait for commits. Sent to the same callers as the last. */
-    WANT_COMMITS(13);
+    WANT_COMMITS(13),
+    /** The only request on a connection for {@link Inquiries}. */
+    QUESTION(14);
 
     private static final FrameKind[] ALL = values();
 

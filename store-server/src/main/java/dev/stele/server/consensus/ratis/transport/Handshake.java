@@ -11,7 +11,9 @@ import dev.stele.server.port.RaftIds;
 import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsContext.Peer;
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandler;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.ReferenceCountUtil;
@@ -45,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * for.
  *
  * <p>Later traffic is neither signed nor encrypted, unless the two nodes first agree on TLS. The
- * called node offers TLS in the call number of its challenge.
+ * called node offers TLS in the call number of its challenge, and {@link Inquiries} in its nonce.
  *
  * @param group id of the Raft group
  */
@@ -65,6 +67,12 @@ record Handshake(PeerIdentity identity, String group) {
   /** The call number of a claim. Without it, release 1.2.0 sends no {@link FrameKind#PROGRESS}. */
   static final long PROGRESS_WANTED = 1;
 
+  /**
+   * Begins the nonce of a node that serves {@link Purpose#INQUIRY}. Release 1.2.0 compares each
+   * call number of a handshake as a whole, so none has room for another capability.
+   */
+  private static final ByteString ANSWERS_INQUIRIES = ByteString.copyFromUtf8("inquire1");
+
   private static final String ALGORITHM = "HmacSHA256";
   private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -72,6 +80,45 @@ record Handshake(PeerIdentity identity, String group) {
   enum Part {
     CALLER,
     CALLED
+  }
+
+  /** What a connection is for. The caller's frames of the handshake have its call number. */
+  enum Purpose {
+    RAFT(PROGRESS_WANTED, FrameCodec.MAX_BYTES),
+    INQUIRY(2, Inquiries.MAX_BYTES);
+
+    final long number;
+    final int maxFrameBytes;
+
+    Purpose(long number, int maxFrameBytes) {
+      this.number = number;
+      this.maxFrameBytes = maxFrameBytes;
+    }
+
+    static Purpose of(long number) {
+      return number == INQUIRY.number ? INQUIRY : RAFT;
+    }
+
+    /** A node answers and asks questions even while it avoids Raft. */
+    void require(TransportSettings settings) throws IOException {
+      if (this == RAFT) {
+        settings.history().requireRaft();
+      }
+    }
+  }
+
+  /** The owner of an outbound connection. Its methods run on that connection's loop. */
+  interface Caller {
+    /** Handles the frames of an authenticated peer. */
+    ChannelInboundHandler answers();
+
+    /** Both sides have authenticated. */
+    void welcomed(CallerHandshake by, Channel connected);
+
+    default void writabilityChanged() {}
+
+    /** The connection of this attempt is gone, or was never made. */
+    void lost(@Nullable CallerHandshake by, @Nullable Throwable why);
   }
 
   /** Both ids and both nonces of a connection. */
@@ -84,6 +131,11 @@ record Handshake(PeerIdentity identity, String group) {
     byte[] nonce = new byte[NONCE_BYTES];
     RANDOM.nextBytes(nonce);
     return ByteString.copyFrom(nonce);
+  }
+
+  /** The nonce of a called node. It still has 24 random bytes. */
+  private static ByteString offeringNonce() {
+    return ANSWERS_INQUIRIES.concat(nonce().substring(ANSWERS_INQUIRIES.size()));
   }
 
   /** The called node's first message. */
@@ -270,7 +322,8 @@ record Handshake(PeerIdentity identity, String group) {
 
     private final Handshake handshake;
     private final String peer;
-    private final OutboundConnection connection;
+    private final Purpose purpose;
+    private final Caller connection;
     private final FrameCodec frames = new FrameCodec();
     private final TransportSettings settings;
     private final NodeTls tls;
@@ -279,6 +332,7 @@ record Handshake(PeerIdentity identity, String group) {
     private @Nullable SSLEngine engine;
     private @Nullable Parties parties;
     private boolean welcomed;
+    private boolean isUnsupported;
     private @Nullable Throwable failure;
 
     /**
@@ -288,7 +342,8 @@ record Handshake(PeerIdentity identity, String group) {
     CallerHandshake(
         TransportSettings settings,
         String peer,
-        OutboundConnection connection,
+        Purpose purpose,
+        Caller connection,
         Executor computing,
         boolean avoidsTls) {
       this.settings = settings;
@@ -297,6 +352,7 @@ record Handshake(PeerIdentity identity, String group) {
       this.avoidsTls = avoidsTls;
       this.handshake = new Handshake(settings.identity(), settings.group());
       this.peer = peer;
+      this.purpose = purpose;
       this.connection = connection;
     }
 
@@ -307,11 +363,24 @@ record Handshake(PeerIdentity identity, String group) {
 
     @Override
     public void channelActive(ChannelHandlerContext context) {
+      limitHandshake(context, purpose == Purpose.INQUIRY);
+    }
+
+    /**
+     * @param extendsForTls the first TLS handshake of a JVM is slow, which must not cost a starting
+     *     node its evidence
+     */
+    private void limitHandshake(ChannelHandlerContext context, boolean extendsForTls) {
       Io.later(
           context.executor(),
           Math.max(HANDSHAKE_NANOS, settings.silenceNanos()),
           () -> {
-            if (!welcomed) {
+            if (welcomed) {
+              return;
+            }
+            if (extendsForTls && engine != null) {
+              limitHandshake(context, false);
+            } else {
               Io.close(context.channel());
             }
           });
@@ -332,9 +401,14 @@ record Handshake(PeerIdentity identity, String group) {
       long number = frame.readLong();
       byte[] payload = new byte[frame.readableBytes()];
       frame.readBytes(payload);
-      settings.history().requireRaft();
+      purpose.require(settings);
+      if (kind == FrameKind.CHALLENGE && purpose == Purpose.INQUIRY) {
+        requireInquiries(Handshake.readChallenge(payload));
+      }
       if (kind == FrameKind.CHALLENGE && engine == null && wantsTls(number == TLS_OFFERED)) {
-        Io.send(context.channel(), FrameCodec.of(context.alloc(), FrameKind.TLS, 0, new byte[0]));
+        Io.send(
+            context.channel(),
+            FrameCodec.of(context.alloc(), FrameKind.TLS, purpose.number, new byte[0]));
       } else if (kind == FrameKind.TLS && engine == null && tls.context().isPresent()) {
         SSLEngine begun = tls.context().get().engineTo(RaftIds.node(peer));
         engine = begun;
@@ -345,14 +419,13 @@ record Handshake(PeerIdentity identity, String group) {
         parties = both;
         Io.send(
             context.channel(),
-            FrameCodec.of(
-                context.alloc(), FrameKind.CLAIM, PROGRESS_WANTED, handshake.claim(both)));
+            FrameCodec.of(context.alloc(), FrameKind.CLAIM, purpose.number, handshake.claim(both)));
       } else if (kind == FrameKind.WELCOME
           && parties != null
           && handshake.matches(Part.CALLED, parties, payload)) {
         DenialCheck.begin(settings, RaftIds.node(peer), engine, context.channel());
         welcomed = true;
-        frames.proved();
+        frames.proved(purpose.maxFrameBytes);
         context.pipeline().addBefore(context.name(), "answers", connection.answers());
         connection.welcomed(this, context.channel());
       } else {
@@ -361,6 +434,19 @@ record Handshake(PeerIdentity identity, String group) {
                 + peer
                 + " failed authentication: it did not prove that it knows the cluster secret");
       }
+    }
+
+    /** Release 1.2.0 would take a claim for a Raft connection, and close the one that it has. */
+    private void requireInquiries(ByteString theirNonce) throws IOException {
+      if (!theirNonce.startsWith(ANSWERS_INQUIRIES)) {
+        isUnsupported = true;
+        throw new IOException("peer " + peer + " answers no questions on its Raft port");
+      }
+    }
+
+    /** Whether the connection failed because the called node does not serve its purpose. */
+    boolean isUnsupported() {
+      return isUnsupported;
     }
 
     private boolean wantsTls(boolean offered) throws IOException {
@@ -404,9 +490,10 @@ record Handshake(PeerIdentity identity, String group) {
     private final Handshake handshake;
     private final InboundConnections inbound;
     private final RaftRequestHandler requests;
+    private final Inquiries inquiries;
     private final Consumer<String> lost;
     private final FrameCodec frames = new FrameCodec();
-    private final ByteString nonce = Handshake.nonce();
+    private final ByteString nonce = Handshake.offeringNonce();
     private final Executor computing;
     private @Nullable SSLEngine engine;
     private @Nullable InboundConnection caller;
@@ -419,6 +506,7 @@ record Handshake(PeerIdentity identity, String group) {
         TransportSettings settings,
         InboundConnections inbound,
         RaftRequestHandler requests,
+        Inquiries inquiries,
         Consumer<String> lost,
         Executor computing) {
       this.computing = computing;
@@ -426,6 +514,7 @@ record Handshake(PeerIdentity identity, String group) {
       this.handshake = new Handshake(settings.identity(), settings.group());
       this.inbound = inbound;
       this.requests = requests;
+      this.inquiries = inquiries;
       this.lost = lost;
     }
 
@@ -435,8 +524,7 @@ record Handshake(PeerIdentity identity, String group) {
     }
 
     @Override
-    public void channelActive(ChannelHandlerContext context) throws IOException {
-      settings.history().requireRaft();
+    public void channelActive(ChannelHandlerContext context) {
       inbound.came(context.channel());
       challenge(context, settings.tls().mode() == Mode.OFF ? 0 : TLS_OFFERED);
       Io.later(
@@ -454,11 +542,12 @@ record Handshake(PeerIdentity identity, String group) {
       ByteBuf frame = (ByteBuf) message;
       try {
         FrameKind kind = FrameKind.of(frame.readByte());
-        frame.skipBytes(Long.BYTES);
+        Purpose purpose = Purpose.of(frame.readLong());
+        purpose.require(settings);
         if (kind == FrameKind.TLS && engine == null) {
           encrypt(context);
         } else if (kind == FrameKind.CLAIM) {
-          claimed(context, frame);
+          claimed(context, frame, purpose);
         } else {
           throw new IOException("the peer sent " + kind + " before it authenticated");
         }
@@ -510,16 +599,21 @@ record Handshake(PeerIdentity identity, String group) {
       DenialCheck.begin(settings, RaftIds.node(raftId), engine, context.channel());
     }
 
-    private void claimed(ChannelHandlerContext context, ByteBuf frame) throws IOException {
+    private void claimed(ChannelHandlerContext context, ByteBuf frame, Purpose purpose)
+        throws IOException {
       byte[] claim = new byte[frame.readableBytes()];
       frame.readBytes(claim);
-      settings.history().requireRaft();
       String node;
       try {
         node = handshake.readClaim(claim, nonce);
       } catch (MisaddressedException e) {
+        // A node without Raft may be about to join the caller's group.
+        settings.history().requireRaft();
         if (e.isOtherGroup) {
           settings.history().refusedOtherGroup(e.peer);
+        }
+        if (purpose == Purpose.INQUIRY) {
+          throw e;
         }
         // With TLS the secret may be a public constant, and the report can stop this node.
         authenticate(context, e.peer);
@@ -527,18 +621,33 @@ record Handshake(PeerIdentity identity, String group) {
         throw e;
       }
       authenticate(context, node);
-      if (!inbound.admit(context.channel(), node)) {
-        throw new IOException("cannot admit peer " + node + ": too many inbound connections");
-      }
-      frames.proved();
       InboundConnection known = new InboundConnection(settings, node, context.channel());
-      frames.onPartialFrame(() -> requests.arriving(known));
+      context.pipeline().addBefore(context.name(), "requests", admit(known, purpose));
+      frames.proved(purpose.maxFrameBytes);
       caller = known;
-      context.pipeline().addBefore(context.name(), "requests", requests.of(known));
       Io.send(
           context.channel(),
           FrameCodec.of(
               context.alloc(), FrameKind.WELCOME, TERM_ANSWERED, handshake.welcome(claim, nonce)));
+    }
+
+    /** Returns the handler of the caller's later frames. */
+    private ChannelInboundHandler admit(InboundConnection known, Purpose purpose)
+        throws IOException {
+      if (purpose == Purpose.INQUIRY) {
+        // A welcome shows that this node is reachable, so a test's partition must prevent it.
+        if (!settings.network().delivers(RaftIds.node(known.node()), settings.selfId())
+            || !inbound.admitInquirer(known.channel())) {
+          throw new IOException("cannot admit the questions of peer " + known.node());
+        }
+        return inquiries.questionsOf(known);
+      }
+      if (!inbound.admit(known.channel(), known.node())) {
+        throw new IOException(
+            "cannot admit peer " + known.node() + ": too many inbound connections");
+      }
+      frames.onPartialFrame(() -> requests.arriving(known));
+      return requests.of(known);
     }
 
     @Override

@@ -40,6 +40,10 @@ final class InboundConnections {
   /** Nodes that may be connected; a cluster has fewer. */
   static final int MAX_NODES = 64;
 
+  /** Connections for {@link Inquiries}. A node and its clones have one each. */
+  static final int MAX_INQUIRERS = 2 * MAX_NODES;
+
+  private final Set<Channel> inquirers = new LinkedHashSet<>();
   private final Set<Channel> unproved = new LinkedHashSet<>();
   private final Map<String, Channel> nodes = new HashMap<>();
   private final Consumer<SocketAddress> evicted;
@@ -75,9 +79,23 @@ final class InboundConnections {
     return true;
   }
 
+  /** The same for a connection for questions. The oldest gives way, and its node reconnects. */
+  boolean admitInquirer(Channel channel) {
+    if (!unproved.remove(channel)) {
+      return false;
+    }
+    if (inquirers.size() >= MAX_INQUIRERS) {
+      Channel oldest = inquirers.iterator().next();
+      inquirers.remove(oldest);
+      Io.close(oldest);
+    }
+    return inquirers.add(channel);
+  }
+
   /** Removes a connection that was closed. Returns whether its node has none any more. */
   boolean gone(Channel channel) {
     unproved.remove(channel);
+    inquirers.remove(channel);
     return nodes.values().remove(channel);
   }
 

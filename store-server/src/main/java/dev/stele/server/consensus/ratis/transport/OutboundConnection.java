@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * to send, and reconnects after a loss while there still is one. Runs on the loop of {@link
  * TransportThreads#asking}; other threads may only call the methods that say so.
  */
-final class OutboundConnection {
+final class OutboundConnection implements Handshake.Caller {
   /**
    * The most requests that may wait for a connection. Usually there are no more than two: a vote
    * and a handover.
@@ -302,7 +302,9 @@ final class OutboundConnection {
       return;
     }
     state = State.CONNECTING;
-    CallerHandshake begun = new CallerHandshake(settings, peer, this, threads::block, avoidsTls);
+    CallerHandshake begun =
+        new CallerHandshake(
+            settings, peer, Handshake.Purpose.RAFT, this, threads::block, avoidsTls);
     attempt = begun;
     if (failures == 0) {
       resolve(begun);
@@ -345,8 +347,8 @@ final class OutboundConnection {
             });
   }
 
-  /** Both sides have authenticated. */
-  void welcomed(CallerHandshake by, Channel connected) {
+  @Override
+  public void welcomed(CallerHandshake by, Channel connected) {
     if (by != attempt) {
       Io.close(connected);
       return;
@@ -368,8 +370,8 @@ final class OutboundConnection {
     List.copyOf(watchers).forEach(Watcher::up);
   }
 
-  /** Handles the frames of an authenticated peer. */
-  ChannelInboundHandler answers() {
+  @Override
+  public ChannelInboundHandler answers() {
     return new ChannelInboundHandlerAdapter() {
       @Override
       public void channelRead(ChannelHandlerContext context, Object message) throws IOException {
@@ -410,12 +412,13 @@ final class OutboundConnection {
     }
   }
 
-  void writabilityChanged() {
+  @Override
+  public void writabilityChanged() {
     List.copyOf(watchers).forEach(Watcher::writable);
   }
 
-  /** The connection of this attempt is gone, or was never made. */
-  void lost(@Nullable CallerHandshake by, @Nullable Throwable why) {
+  @Override
+  public void lost(@Nullable CallerHandshake by, @Nullable Throwable why) {
     if (by == null || by != attempt) {
       return;
     }

@@ -69,6 +69,7 @@ final class RaftTransport implements RaftServerRpc {
   private final VoteRule.Voter voter;
   private final RaftGroupId groupId;
   private final RaftRpcRequestProto termQuery;
+  private final Inquiries inquiries;
   private final Map<RaftPeerId, RaftPeer> peers = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
 
@@ -86,6 +87,7 @@ final class RaftTransport implements RaftServerRpc {
   RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
     this.voter = voter;
     this.settings = settings;
+    this.inquiries = new Inquiries(settings);
     termQuery =
         RaftRpcRequestProto.newBuilder()
             .setRequestorId(ByteString.copyFromUtf8(settings.identity().raftId()))
@@ -107,6 +109,7 @@ final class RaftTransport implements RaftServerRpc {
     }
     TransportThreads started = new TransportThreads(settings.selfId(), settings.silenceNanos());
     threads = started;
+    inquiries.start(started);
     InboundConnections inbound = new InboundConnections(settings.evicted());
     RaftRequestHandler handler = new RaftRequestHandler(settings, server, voter, groupId, started);
     requests = handler;
@@ -126,6 +129,7 @@ final class RaftTransport implements RaftServerRpc {
                                 settings,
                                 inbound,
                                 handler,
+                                inquiries,
                                 failureDetector::disconnected,
                                 started::block));
                   }
@@ -142,6 +146,10 @@ final class RaftTransport implements RaftServerRpc {
   synchronized void started(CommitSignal signal) {
     Objects.requireNonNull(requests).finishAppendsOnLoop(signal);
     commits = signal;
+  }
+
+  Inquiries inquiries() {
+    return inquiries;
   }
 
   synchronized ScheduledExecutorService senderThread() {

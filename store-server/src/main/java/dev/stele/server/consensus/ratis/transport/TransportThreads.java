@@ -23,11 +23,13 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -45,6 +47,9 @@ final class TransportThreads {
   /** The queue capacity of those threads; further tasks are rejected. */
   static final int MAX_BLOCKED = 1_024;
 
+  /** Threads for {@link Inquiries}, which must neither delay votes nor wait for them. */
+  private static final int MAX_INQUIRY_THREADS = 32;
+
   private static final int IDLE_SECONDS = 5;
 
   private static final int BACKLOG = 128;
@@ -56,6 +61,7 @@ final class TransportThreads {
   private final EventLoop asking;
   private final EventLoop asked;
   private final ThreadPoolExecutor blocking;
+  private final ThreadPoolExecutor inquiring;
   private final int connectMillis;
 
   /** An event loop that ends after an error leaves its sockets open. */
@@ -77,6 +83,14 @@ final class TransportThreads {
             new LinkedBlockingQueue<>(MAX_BLOCKED),
             WorkerThread.daemons(() -> "stele-raft-work" + count.incrementAndGet() + "-" + selfId));
     blocking.allowCoreThreadTimeOut(true);
+    inquiring =
+        new ThreadPoolExecutor(
+            0,
+            MAX_INQUIRY_THREADS,
+            IDLE_SECONDS,
+            TimeUnit.SECONDS,
+            new SynchronousQueue<>(),
+            WorkerThread.daemons(() -> "stele-raft-ask" + count.incrementAndGet() + "-" + selfId));
   }
 
   /** Netty only logs an error that ends an event loop, so the thread reports its own end. */
@@ -135,6 +149,11 @@ final class TransportThreads {
     blocking.execute(task);
   }
 
+  /** Like {@link #block}, for a step of {@link Inquiries}. */
+  void inquire(Runnable task) {
+    inquiring.execute(task);
+  }
+
   Bootstrap client() {
     ChannelFactory<Channel> sockets =
         () -> tracked(Epoll.isAvailable() ? new EpollSocketChannel() : new NioSocketChannel());
@@ -174,12 +193,14 @@ final class TransportThreads {
   void close() {
     closing = true;
     blocking.shutdownNow();
+    inquiring.shutdownNow();
     Future<?> unusedAskingEnd = asking.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
     Future<?> unusedAskedEnd = asked.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
     try {
       boolean unusedAsking = asking.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
       boolean unusedAsked = asked.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
       boolean unusedBlocking = blocking.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
+      boolean unusedInquiring = inquiring.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -203,7 +224,11 @@ final class TransportThreads {
 
     /** The same for the threads that also serve votes, which a lookup must not occupy for long. */
     InetSocketAddress resolveQuickly() {
-      return HostResolver.SYSTEM.socketAddress(host, port, HostResolver.SHORT_WAIT);
+      return resolve(HostResolver.SHORT_WAIT);
+    }
+
+    InetSocketAddress resolve(Duration maxWait) {
+      return HostResolver.SYSTEM.socketAddress(host, port, maxWait);
     }
   }
 }

@@ -44,6 +44,11 @@ public final class TransportType implements RpcType {
     return ((RaftTransport) server.getServerRpc()).senderThread();
   }
 
+  /** The questions about copies that {@code server} asks and answers. */
+  public static Inquiries inquiries(RaftServer server) {
+    return ((RaftTransport) server.getServerRpc()).inquiries();
+  }
+
   /** Makes {@code server} learn of commits, and apply them, without delay. */
   public static void wantCommits(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).wantCommits();

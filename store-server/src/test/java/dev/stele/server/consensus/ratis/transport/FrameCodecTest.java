@@ -75,7 +75,7 @@ final class FrameCodecTest {
 
   @Test
   void peerFrameSizeIsCheckedBeforeBuffering() {
-    frames.proved();
+    frames.proved(FrameCodec.MAX_BYTES);
     assertTakes(FrameCodec.MAX_BYTES);
     assertRefuses(frames, FrameCodec.MAX_BYTES + 1);
   }

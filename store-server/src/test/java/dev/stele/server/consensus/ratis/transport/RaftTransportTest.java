@@ -97,6 +97,8 @@ final class RaftTransportTest {
   private volatile boolean durable = true;
   private volatile boolean mayStand = true;
   private volatile boolean candidate = true;
+  private volatile boolean reverted;
+  private final Set<String> avoidingRaft = ConcurrentHashMap.newKeySet();
   private volatile long savedTerm = Long.MAX_VALUE;
   private final Map<String, RaftServer> servers = new ConcurrentHashMap<>();
   private NodeTls tls = NodeTls.OFF;
@@ -130,6 +132,101 @@ final class RaftTransportTest {
 
     assertThat(n1.requestVote(vote("n1", "n2", 7)).getTerm()).isEqualTo(7);
     assertThat(n1.requestVote(vote("n1", "n2", 8)).getTerm()).isEqualTo(8);
+  }
+
+  @Test
+  void revertedNodeConfirmsNoTermButReportsItsClock() throws Exception {
+    RaftTransport n1 = started("n1", "secret", at1);
+    started("n2", "secret", at2);
+    n1.requestVote(vote("n1", "n2", 7));
+    assertThat(n1.askTerm("n2").join().getTerm()).isEqualTo(1);
+
+    reverted = true;
+
+    assertThat(n1.askTerm("n2").join().getTerm()).isZero();
+    assertThat(n1.askTerm("n2").join().getIndex()).isPositive();
+  }
+
+  @Test
+  void questionOfACloneLeavesTheRaftConnectionOfItsOriginalOpen() throws Exception {
+    answersWithQuestion(started("n1", "secret", at1));
+    RawPeer original = node("n2");
+    RaftTransport clone = started("n2", "secret", at2);
+
+    assertThat(ask(clone, "n1", at1, MAX_WAIT))
+        .isInstanceOfSatisfying(
+            Inquiries.Answered.class, it -> assertThat(it.answer()).containsExactly(7));
+    assertThat(original.askForVote(vote("n2", "n1", 7), RequestVoteReplyProto.parser()).getTerm())
+        .isEqualTo(7);
+  }
+
+  @Test
+  void nodesThatAvoidRaftStillAskAndAnswer() throws Exception {
+    avoidingRaft.addAll(Set.of("n1", "n2"));
+    answersWithQuestion(started("n1", "secret", at1));
+    RaftTransport n2 = started("n2", "secret", at2);
+
+    assertThat(ask(n2, "n1", at1, MAX_WAIT)).isInstanceOf(Inquiries.Answered.class);
+    assertThatThrownBy(() -> node("n2")).isInstanceOf(IOException.class);
+  }
+
+  @Test
+  void questionTellsASilentPeerFromAnUnreachableOne() throws Exception {
+    RaftTransport n1 = started("n1", "secret", at1);
+    assertThat(ask(n1, "n2", at2, MAX_WAIT)).isEqualTo(Inquiries.Unanswered.UNREACHABLE);
+
+    RaftTransport n2 = started("n2", "secret", at2);
+    assertThat(ask(n1, "n3", at2, MAX_WAIT)).isEqualTo(Inquiries.Unanswered.UNREACHABLE);
+    n2.inquiries().answerWith((_, _) -> new CompletableFuture<>());
+    await()
+        .atMost(MAX_WAIT)
+        .until(() -> ask(n1, "n2", at2, Duration.ofMillis(300)) == Inquiries.Unanswered.SILENT);
+  }
+
+  @Test
+  void questionNeedsTheClusterSecret() throws Exception {
+    answersWithQuestion(started("n1", "secret", at1));
+
+    assertThat(ask(started("n2", "another", at2), "n1", at1, MAX_WAIT))
+        .isEqualTo(Inquiries.Unanswered.UNREACHABLE);
+  }
+
+  @Test
+  void peerOfTheLastReleaseIsSentNothingForAQuestion() throws Exception {
+    RaftTransport n1 = started("n1", "secret", at1);
+    try (ServerSocket listener = new ServerSocket()) {
+      listener.bind(HostPort.of(at2).resolve());
+      CompletableFuture<Inquiries.Outcome> outcome =
+          n1.inquiries().ask("n2", at2, new byte[0], MAX_WAIT);
+      try (RawPeer older = new RawPeer(listener.accept())) {
+        older.write(FrameKind.CHALLENGE, 0, Handshake.challenge(Handshake.nonce()));
+
+        assertThat(older.isEnded()).isTrue();
+        assertThat(outcome.join()).isEqualTo(Inquiries.Unanswered.UNSUPPORTED);
+      }
+    }
+  }
+
+  @Test
+  void connectionForQuestionsTakesNoLargeFrameAndNoRaftRequest() throws Exception {
+    answersWithQuestion(started("n1", "secret", at1));
+    try (RawPeer large = inquirer();
+        RawPeer voting = inquirer()) {
+      large.write(FrameKind.QUESTION, 0, new byte[Inquiries.MAX_BYTES - FrameCodec.HEADER_BYTES]);
+      assertThat(large.read().kind()).isEqualTo(FrameKind.ANSWER);
+
+      large.writeLength(Inquiries.MAX_BYTES + 1);
+      voting.write(FrameKind.VOTE, 0, vote("n2", "n1", 7).toByteArray());
+
+      assertThat(large.isEnded()).isTrue();
+      assertThat(voting.isEnded()).isTrue();
+    }
+  }
+
+  private RawPeer inquirer() throws IOException {
+    RawPeer peer = RawPeer.open(at1);
+    peer.greet(new PeerIdentity("n2", "secret"), GROUP, "n1", Handshake.Purpose.INQUIRY);
+    return peer;
   }
 
   /** Ratis's election thread can read a term that an append or a vote is still saving. */
@@ -610,6 +707,31 @@ final class RaftTransportTest {
     return node;
   }
 
+  private TransportSettings.HistoryCheck history(String id) {
+    return new TransportSettings.HistoryCheck() {
+      @Override
+      public void requireRaft() throws IOException {
+        if (avoidingRaft.contains(id)) {
+          throw new IOException("avoids Raft");
+        }
+      }
+
+      @Override
+      public boolean isReverted() {
+        return reverted;
+      }
+    };
+  }
+
+  private static Inquiries.Outcome ask(
+      RaftTransport asker, String peer, String at, Duration timeout) {
+    return asker.inquiries().ask(peer, at, new byte[] {7}, timeout).join();
+  }
+
+  private static void answersWithQuestion(RaftTransport transport) {
+    transport.inquiries().answerWith((_, question) -> CompletableFuture.completedFuture(question));
+  }
+
   private RaftTransport started(String id, String secret, String listen) throws IOException {
     TransportSettings setup =
         new TransportSettings(
@@ -640,7 +762,7 @@ final class RaftTransportTest {
               }
             },
             (term, index, atNanos) -> {},
-            new TransportSettings.HistoryCheck() {},
+            history(id),
             NO_INSTALLS,
             Ticker.SYSTEM,
             Duration.ofMillis(300),

@@ -104,10 +104,15 @@ public final class RawPeer implements AutoCloseable {
 
   /** Has the node {@code called} believe that this is {@code identity}. */
   void greet(PeerIdentity identity, String group, String called) throws IOException {
+    greet(identity, group, called, Handshake.Purpose.RAFT);
+  }
+
+  void greet(PeerIdentity identity, String group, String called, Handshake.Purpose purpose)
+      throws IOException {
     Handshake greeting = new Handshake(identity, group);
     ByteString theirs = Handshake.readChallenge(read(FrameKind.CHALLENGE).payload());
     Parties parties = new Parties(identity.memberId(), called, Handshake.nonce(), theirs);
-    write(FrameKind.CLAIM, Handshake.PROGRESS_WANTED, greeting.claim(parties));
+    write(FrameKind.CLAIM, purpose.number, greeting.claim(parties));
     byte[] proof = read(FrameKind.WELCOME).payload();
     if (!greeting.matches(Part.CALLED, parties, proof)) {
       throw new IOException("who answers is not " + called);
