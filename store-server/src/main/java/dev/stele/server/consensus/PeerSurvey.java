@@ -85,11 +85,21 @@ public final class PeerSurvey implements AutoCloseable {
             .findFirst();
     String why = tls.map(Throwable::getMessage).orElse(String.valueOf(status.getDescription()));
     return switch (status.getCode()) {
-      case UNAVAILABLE -> tls.isPresent() ? new Refuses("TLS failed: " + why) : new Silent(why);
+      case UNAVAILABLE ->
+          tls.isPresent()
+              ? new Refuses("TLS failed: " + why)
+              : new Silent(rootCause(status).orElse(why));
       case DEADLINE_EXCEEDED -> new Silent("timed out");
       case CANCELLED -> new Silent(why);
       default -> new Refuses(why);
     };
+  }
+
+  /** gRPC describes every failed connection as "io exception". */
+  private static Optional<String> rootCause(Status status) {
+    return Optional.ofNullable(status.getCause())
+        .map(Throwables::getRootCause)
+        .map(Throwable::getMessage);
   }
 
   private record Reply(String peer, @Nullable Answer response, Status status) {}

@@ -34,7 +34,7 @@ enum Problem {
       "troubleshoot.md#stalled-node"),
   AWAITING_FOUNDERS(
       CRITICAL,
-      "No cluster has formed, because the nodes without data wait for %s",
+      "The nodes without data wait for %s before they form a cluster",
       "Start all nodes in cluster.nodes, and correct any address, secret or certificate that the evidence names. If the cluster has run before, mount the volumes of the waiting nodes and restart them.",
       "troubleshoot.md#a-new-cluster-does-not-form"),
   NO_LEADER(

@@ -35,6 +35,8 @@ final class PeerSurveyTest {
   void onlyAnUnreachablePeerIsSilent() {
     assertThat(PeerSurvey.failed(Status.UNAVAILABLE.withCause(new ConnectException())))
         .isInstanceOf(SurveyAnswer.Silent.class);
+    assertThat(PeerSurvey.failed(Status.UNAVAILABLE.withCause(new ConnectException("refused"))))
+        .isEqualTo(new SurveyAnswer.Silent("refused"));
     assertThat(PeerSurvey.failed(Status.DEADLINE_EXCEEDED)).isInstanceOf(SurveyAnswer.Silent.class);
   }
 }
