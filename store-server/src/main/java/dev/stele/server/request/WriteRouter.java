@@ -462,6 +462,11 @@ public final class WriteRouter {
     }
 
     private void notProposed(Proposal.NotProposed no) {
+      if (no.equals(Proposal.NotProposed.NOT_FORMED)) {
+        // This ends with the next commit. A client would back off for longer, or not retry at all.
+        leaderCall.findLeaderAgain(no.message());
+        return;
+      }
       Failure failure = Failure.of(no.reason(), no.message()).retryAfter(no.retryAfter());
       leaderCall.complete(new CallResult.Failed<>(context.withLeader(failure)));
     }

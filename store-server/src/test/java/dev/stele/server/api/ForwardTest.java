@@ -165,6 +165,17 @@ final class ForwardTest {
   }
 
   @Test
+  void waitsAtTheFirstLeaderUntilTheClusterIsFormed() {
+    var log = leader.log;
+    leader.log =
+        (command, deadline) -> {
+          leader.log = log;
+          return CompletableFuture.completedFuture(Proposal.NotProposed.NOT_FORMED);
+        };
+    assertThat(follower.facts().put(put("desired/a").build()).getRevision()).isEqualTo(1);
+  }
+
+  @Test
   void withoutLeaderFailsDefinitelyWithinDeadline() {
     follower.standing = TestNode.following(Optional.empty());
     follower.passAtEachRetry(Duration.ofSeconds(1));

@@ -49,7 +49,12 @@ public interface CommandLog {
      * @param reason NOT_LEADER, NO_QUORUM or OVERLOADED
      * @param retryAfter zero if waiting does not help
      */
-    record NotProposed(Reason reason, String message, Duration retryAfter) implements Proposal {}
+    record NotProposed(Reason reason, String message, Duration retryAfter) implements Proposal {
+      /** The first leader of a new or restored cluster is about to give it an identity. */
+      public static final NotProposed NOT_FORMED =
+          new NotProposed(
+              Reason.NO_QUORUM, "the cluster has not been formed yet", Duration.ofMillis(200));
+    }
 
     /** The outcome is unknown: the command may have taken effect, or may still do so. */
     record Unknown(String message) implements Proposal {}

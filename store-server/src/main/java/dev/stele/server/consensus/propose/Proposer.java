@@ -84,10 +84,6 @@ public final class Proposer implements CommandLog, AutoCloseable {
   /** How long closing waits for an append to return. */
   private static final long CLOSE_MILLIS = 5_000;
 
-  private static final Proposal NOT_FORMED =
-      new Proposal.NotProposed(
-          Reason.NO_QUORUM, "the cluster has not been formed yet", Duration.ofMillis(200));
-
   private static final Logger LOG = LoggerFactory.getLogger(Proposer.class);
 
   private final Leadership leadership;
@@ -222,7 +218,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     if (!isFormed && !(command instanceof FormCluster)) {
       isFormed = featureLevel.getAsInt() > 0;
       if (!isFormed) {
-        return CompletableFuture.completedFuture(NOT_FORMED);
+        return CompletableFuture.completedFuture(Proposal.NotProposed.NOT_FORMED);
       }
     }
     if (closed || leadership.role() != Leadership.Role.LEADER) {
