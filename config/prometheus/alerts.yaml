@@ -25,6 +25,17 @@ groups:
           description: Scraping its metrics has failed for 30 s. Losing another node may cost the cluster its quorum.
           runbook: docs/operations/troubleshoot.md#node-down
 
+      # Unlike "up", this series stays when service discovery drops the target. The range bridges a change of leader.
+      - alert: SteleVoterDown
+        expr: max by (peer) (max_over_time(stele_voter_up[1m])) == 0
+        for: 4m
+        labels:
+          severity: page
+        annotations:
+          summary: Voter {{ $labels.peer }} is down
+          description: It has not responded to the leader for 5 minutes. Losing another voter may cost the cluster its quorum.
+          runbook: docs/operations/troubleshoot.md#node-down
+
       - alert: SteleElections
         expr: max(changes(stele_term[10m])) > 3
         labels:

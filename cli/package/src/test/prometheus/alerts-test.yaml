@@ -13,6 +13,7 @@ tests:
       - {series: 'stele_leader{node="n0"}', values: 1x20}
       - {series: 'stele_term{node="n0"}', values: 1x15 2 3 4 4 4}
       - {series: 'stele_raft_lag{node="n0", peer="n1"}', values: 1000x20}
+      - {series: 'stele_voter_up{node="n0", peer="n1"}', values: 1x20}
       - {series: 'stele_raft_committed{node="n0"}', values: 128x20}
       - {series: 'stele_raft_applied{node="n0"}', values: 0x20}
       - {series: 'stele_commit_seconds_bucket{node="n0", le="0.1"}', values: 0+100x20}
@@ -72,6 +73,7 @@ tests:
       - {series: 'stele_leader{node="n0"}', values: 0x20}
       - {series: 'stele_term{node="n0"}', values: 1+1x20}
       - {series: 'stele_raft_lag{node="n0", peer="n1"}', values: 1001x20}
+      - {series: 'stele_voter_up{node="n0", peer="n1"}', values: 0x20}
       - {series: 'stele_raft_committed{node="n0"}', values: 129x20}
       - {series: 'stele_raft_applied{node="n0"}', values: 0x20}
       - {series: 'stele_commit_seconds_bucket{node="n0", le="0.1"}', values: 0+90x20}
@@ -119,6 +121,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="SteleNoLeader"}', value: 1}
           - {labels: '{alertname="SteleNodeDown"}', value: 1}
+          - {labels: '{alertname="SteleVoterDown"}', value: 1}
           - {labels: '{alertname="SteleElections"}', value: 1}
           - {labels: '{alertname="SteleLagging"}', value: 1}
           - {labels: '{alertname="SteleApplyStuck"}', value: 1}
@@ -153,6 +156,26 @@ tests:
           - {labels: '{alertname="SteleMemoryBudgetFull"}', value: 1}
           - {labels: '{alertname="SteleMemoryBackstop"}', value: 1}
           - {labels: '{alertname="SteleHeapFull"}', value: 1}
+
+  - name: n2 dies and its target disappears, n3 restarts for three minutes, the leader changes, and n2 is removed
+    interval: 30s
+    input_series:
+      - {series: 'up{job="stele", instance="n2"}', values: 1 stale}
+      - {series: 'stele_voter_up{node="n0", peer="n2"}', values: 1 0x6 stale}
+      - {series: 'stele_voter_up{node="n1", peer="n2"}', values: _x9 0x7 stale}
+      - {series: 'stele_voter_up{node="n0", peer="n3"}', values: 1 0x5 1 stale}
+      - {series: 'stele_voter_up{node="n1", peer="n3"}', values: _x9 1x20}
+    promql_expr_test:
+      - expr: ALERTS{alertname="SteleVoterDown", alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (peer) (count_over_time(ALERTS{alertname="SteleVoterDown", alertstate="firing"}[6m]))
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{peer="n2"}', value: 1}
+      - expr: ALERTS{alertname="SteleVoterDown"}
+        eval_time: 10m
+        exp_samples: []
 
   - name: a backup that is more than 26 hours old
     interval: 5m

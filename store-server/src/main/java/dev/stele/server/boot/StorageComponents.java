@@ -163,8 +163,9 @@ record StorageComponents(
 
     @Override
     public void raised(Alarm alarm, String why) {
-      // Operators hold the feature level back on purpose.
-      LOG.atLevel(alarm == Alarm.FEATURE_LEVEL ? Level.WARN : Level.ERROR)
+      // Operators hold the feature level back, and stop nodes, on purpose.
+      LOG.atLevel(
+              alarm == Alarm.FEATURE_LEVEL || alarm == Alarm.VOTER_DOWN ? Level.WARN : Level.ERROR)
           .addKeyValue("node", nodeId)
           .addKeyValue("alarm", alarm)
           .addKeyValue("why", why)

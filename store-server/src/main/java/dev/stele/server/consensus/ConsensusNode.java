@@ -89,6 +89,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   private final ScheduledExecutorService maintenance;
   private final ExecutorService releases;
   private final HealthMonitor health;
+  private final VoterMonitor voters;
   private final PeerVersions versions;
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile BooleanSupplier overloaded = () -> false;
@@ -151,6 +152,17 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.health = new HealthMonitor(settings.selfId(), raft, this::copying, host.alarms(), faults);
     this.versions = new PeerVersions(settings.selfId(), channels::memberStatus, faults, ticker);
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);
+    this.voters = voterMonitor(identity.raftId(), settings, host.alarms(), meters);
+  }
+
+  private VoterMonitor voterMonitor(
+      String self, ConsensusSettings settings, Alarms alarms, MeterRegistry meters) {
+    return new VoterMonitor(
+        self,
+        settings.electionTimeoutMax(),
+        () -> raft.cluster().progress().silentMillis(),
+        alarms,
+        meters);
   }
 
   private LeadershipConfirmer confirmer(
@@ -489,6 +501,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     health.close();
     downloader.close();
     metrics.unbind();
+    voters.close();
     membership.close();
     proposer.close();
     raft.close();
@@ -523,12 +536,23 @@ public final class ConsensusNode implements Replication, AutoCloseable {
       bootstrap.maintain();
       noOps.maintain();
       metrics.refresh();
+      checkVoters();
       return place.isAlone() && raft.isIdle() && raft.meta().identity().isPresent();
     } catch (RuntimeException e) {
       if (!closed.get()) {
         faults.fatal("Raft maintenance failed", e);
       }
       return false;
+    }
+  }
+
+  /**
+   * Uses real time, as Ratis does for the responses. A cluster that has not formed has no voters.
+   */
+  private void checkVoters() {
+    if (raft.meta().identity().isPresent()) {
+      voters.check(
+          raft.leadership().standing(), raft.view().voters(), Ticker.SYSTEM.nanos() / 1_000_000);
     }
   }
 

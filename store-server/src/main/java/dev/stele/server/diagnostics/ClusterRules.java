@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -33,6 +34,9 @@ final class ClusterRules {
 
   /** How a failed handshake and the readiness check report an expired certificate. */
   private static final Pattern EXPIRED = Pattern.compile("the certificate of .+ expired at ");
+
+  private static final List<String> SILENCING_ALARMS =
+      List.of("CORRUPT", "REJOINING", "STALLED", "FOREIGN_PEER", "COPIED_NODE");
 
   private final List<Inspection> nodes;
   private final List<ClusterNode> members;
@@ -80,7 +84,11 @@ final class ClusterRules {
     }
     if (!isRunning(member)) {
       found.add(Problem.NODE_DOWN, id + ": " + failure + ", and no responding node reaches it", id);
+      raftSilence(member, (_, evidence) -> found.add(Problem.NODE_DOWN, evidence));
       return;
+    }
+    if (!hasLeftRaft(id)) {
+      raftSilence(member, (leader, evidence) -> found.add(Problem.LINK_DOWN, evidence, leader, id));
     }
     if (!isInspected(member)) {
       found.add(Problem.NOT_INSPECTED, id + ": " + failure, id);
@@ -97,6 +105,26 @@ final class ClusterRules {
         }
       }
     }
+  }
+
+  /** Passes on the leader's id and its evidence, if it counts this voter as down. */
+  private void raftSilence(ClusterNode voter, BiConsumer<String, String> report) {
+    for (Inspection leader : nodes) {
+      if (leader.missesVoter(voter.getId())) {
+        report.accept(
+            leader.id(),
+            "the leader %s gets no response from the voter %s on its Raft port, %s"
+                .formatted(leader.id(), voter.getId(), voter.getPeer()));
+      }
+    }
+  }
+
+  /** Whether an alarm of the node explains its silence better than the network does. */
+  private boolean hasLeftRaft(String id) {
+    return nodes.stream()
+        .filter(node -> node.id().equals(id))
+        .flatMap(node -> node.status().getAlarmsList().stream())
+        .anyMatch(alarm -> SILENCING_ALARMS.contains(alarm.getName()));
   }
 
   private void leadership(List<ClusterNode> voters) {

@@ -40,6 +40,11 @@ public record Inspection(InspectResponse response, long askedMillis, long answer
     return response.getAwaitedFoundersCount() > 0;
   }
 
+  /** Whether this node leads, and {@code voter} does not respond on its Raft port. */
+  boolean missesVoter(String voter) {
+    return byLabel(Measure.VOTER_UP).getOrDefault(voter, 1L) == 0;
+  }
+
   /** A reading without a label; 0 if the node has none. */
   long value(Measure measure) {
     return byLabel(measure).getOrDefault("", 0L);

@@ -76,6 +76,9 @@ final class NodeRules {
             "FEATURE_LEVEL",
             "ANONYMOUS_ACCESS" ->
             found.at(node, Problem.valueOf(alarm.getName()), alarm.getDetail());
+        case "VOTER_DOWN" -> {
+          // ClusterRules reports the cause: a node that is down, a cut link, or no leader.
+        }
         case "UPSTREAM" -> found.at(node, Problem.RELAY_UNHEALTHY, alarm.getDetail());
         default -> found.at(node, Problem.ALARM, alarm.getName() + ": " + alarm.getDetail());
       }

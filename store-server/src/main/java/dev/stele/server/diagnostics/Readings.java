@@ -124,6 +124,7 @@ final class Readings {
   void addTo(InspectResponse.Builder response) {
     addCounts(response);
     gauges(response, Measure.PEER_LAG, "stele.raft.lag", "peer");
+    gauges(response, Measure.VOTER_UP, "stele.voter.up", "peer");
     gauges(response, Measure.FACTS, "stele.facts", "kind");
     gauges(response, Measure.FACTS_LIMIT, "stele.facts.limit", "kind");
     gauges(response, Measure.QUEUED_WRITES, "stele.proposer.queue", "");

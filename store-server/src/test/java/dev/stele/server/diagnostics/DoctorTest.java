@@ -104,6 +104,23 @@ final class DoctorTest {
   }
 
   @Test
+  void aVoterThatIsDownIsEvidenceForTheFindingAboutItsCause() {
+    nodes
+        .get(0)
+        .addReadings(Measure.VOTER_UP.of("n1", 1))
+        .addReadings(Measure.VOTER_UP.of("n2", 0));
+    nodes.get(0).getStatusBuilder().addAlarmsBuilder().setName("VOTER_DOWN");
+    assertThat(rules()).containsExactly("link-down[n0, n2]");
+    nodes.get(2).getStatusBuilder().addAlarmsBuilder().setName("REJOINING");
+    assertThat(rules()).containsExactly("rejoining[n2]");
+    nodes.remove(2);
+    cut(0, "n2");
+    cut(1, "n2");
+    assertThat(rules()).containsExactly("node-down[n2]");
+    assertThat(findings().get(0).getEvidence()).contains("the voter n2 on its Raft port");
+  }
+
+  @Test
   void everyAlarmHasAFindingAndTheWorstComesFirst() {
     nodes.get(0).getStatusBuilder().addAlarmsBuilder().setName("NEW");
     for (dev.stele.server.port.Alarm alarm : dev.stele.server.port.Alarm.values()) {

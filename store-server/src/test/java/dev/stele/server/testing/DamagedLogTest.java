@@ -83,9 +83,15 @@ final class DamagedLogTest {
     }
   }
 
+  /** On a slow machine, the stopped follower causes an alarm of its own. */
   private static List<NodeAlarm> awaitAlarms(RawClient client, int node) {
     return await()
-        .until(() -> client.status().getNodes(node).getAlarmsList(), alarms -> !alarms.isEmpty());
+        .until(
+            () ->
+                client.status().getNodes(node).getAlarmsList().stream()
+                    .filter(alarm -> !alarm.getName().equals("VOTER_DOWN"))
+                    .toList(),
+            alarms -> !alarms.isEmpty());
   }
 
   /** The later entries evict it from the log's cache. */

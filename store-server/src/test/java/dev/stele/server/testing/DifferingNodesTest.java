@@ -222,8 +222,12 @@ final class DifferingNodesTest {
       assertThat(cluster.awaitReady(MAX_WAIT)).isTrue();
     }
     assertThat(clients.get(0).hashOfAll().getEqual()).isTrue();
-    assertThat(clients.get(0).status().getNodesList())
-        .allSatisfy(node -> assertThat(node.getAlarmsList()).isEmpty());
+    // After a slow restart, VOTER_DOWN takes a moment to clear.
+    await()
+        .atMost(MAX_WAIT)
+        .untilAsserted(() ->
+            assertThat(clients.get(0).status().getNodesList())
+                .allSatisfy(node -> assertThat(node.getAlarmsList()).isEmpty()));
   }
 
   private void write(int node, Random random) {

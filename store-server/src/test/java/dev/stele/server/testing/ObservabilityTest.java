@@ -106,6 +106,7 @@ final class ObservabilityTest {
                     "stele_facts",
                     "stele_tenant_limit",
                     "stele_raft_lag",
+                    "stele_failures_tolerated",
                     "stele_applied_lag",
                     "jvm_gc_pause_seconds_max");
           });

@@ -50,5 +50,9 @@ public enum Alarm {
   /** The data directory holds damaged data that the node has set aside. */
   SET_ASIDE,
   /** At the leader: the cluster stays below the highest feature level of this release. */
-  FEATURE_LEVEL
+  FEATURE_LEVEL,
+  /**
+   * At the leader: a voter does not respond on its Raft port. At other voters: there is no leader.
+   */
+  VOTER_DOWN
 }

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus;
+
+import dev.stele.server.consensus.readindex.RaftView.Voters;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Alarms;
+import dev.stele.server.port.Leadership.Role;
+import dev.stele.server.port.Leadership.Standing;
+import dev.stele.server.port.RaftIds;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.MultiGauge;
+import io.micrometer.core.instrument.MultiGauge.Row;
+import io.micrometer.core.instrument.Tags;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * Reports the voters that are down, and how many more may fail. The evidence is the responses to
+ * the leader's appends and heartbeats, so the monitor sends nothing. A voter that has lost its data
+ * or is quarantined gives no such response.
+ *
+ * <p>A value that this node does not know has no series.
+ */
+final class VoterMonitor {
+  /** Longer than an election, or the restart of a process. */
+  private static final long MIN_TIMEOUT_MILLIS = 10_000;
+
+  private final String self;
+  private final long timeoutMillis;
+  private final Supplier<Map<String, Long>> silentMillis;
+  private final Alarms alarms;
+  private final MultiGauge count;
+  private final MultiGauge up;
+  private final MultiGauge tolerated;
+
+  /** When this leader began to watch each voter, by Raft id. */
+  private final Map<String, Long> watchedSince = new HashMap<>();
+
+  private long term = -1;
+  private long checkedMillis;
+  private long runningSinceMillis;
+  private long keepsAlarmUntilMillis = Long.MIN_VALUE;
+  private boolean isClosed;
+  private volatile Report report = new Report(0, Map.of(), OptionalInt.empty());
+
+  /**
+   * @param isUp by node id, for each voter whose state is known
+   */
+  private record Report(int voters, Map<String, Boolean> isUp, OptionalInt tolerated) {}
+
+  /**
+   * @param self this node's Raft id
+   * @param silentMillis at the leader, the time since each follower's last response, by Raft id
+   */
+  VoterMonitor(
+      String self,
+      Duration electionTimeout,
+      Supplier<Map<String, Long>> silentMillis,
+      Alarms alarms,
+      MeterRegistry meters) {
+    this.self = self;
+    this.timeoutMillis = Math.max(MIN_TIMEOUT_MILLIS, 2 * electionTimeout.toMillis());
+    this.silentMillis = silentMillis;
+    this.alarms = alarms;
+    this.count =
+        MultiGauge.builder("stele.voters")
+            .description("Number of voters in this node's Raft configuration")
+            .register(meters);
+    this.up =
+        MultiGauge.builder("stele.voter.up")
+            .description("1 if the voter responds on its Raft port, 0 if it is down; leader only")
+            .register(meters);
+    this.tolerated =
+        MultiGauge.builder("stele.failures.tolerated")
+            .description(
+                "How many more voters can fail without a loss of the quorum; at the leader, and 0"
+                    + " at a voter that has had no leader for 10 s")
+            .register(meters);
+  }
+
+  /** Called a few times a second, once the cluster has formed. */
+  synchronized void check(Standing standing, Voters voters, long nowMillis) {
+    if (isClosed) {
+      return;
+    }
+    // A node that has just started, or was paused, has not been able to hear its peers.
+    if (term < 0 || nowMillis - checkedMillis > timeoutMillis / 2) {
+      runningSinceMillis = nowMillis;
+      watchedSince.clear();
+    }
+    if (standing.term() != term) {
+      watchedSince.clear();
+    }
+    term = standing.term();
+    checkedMillis = nowMillis;
+    publish(
+        standing.role() == Role.LEADER
+            ? asLeader(voters, nowMillis)
+            : asFollower(standing, voters, nowMillis));
+  }
+
+  private Report asLeader(Voters voters, long nowMillis) {
+    Set<String> all = new HashSet<>(voters.current());
+    all.addAll(voters.previous());
+    Map<String, Boolean> isUp = verdicts(all, nowMillis);
+    List<String> down = isUp.keySet().stream().filter(id -> !isUp.getOrDefault(id, true)).toList();
+    boolean knowsAll = all.stream().map(RaftIds::node).allMatch(isUp::containsKey);
+    int spare = spare(voters, isUp);
+    if (!down.isEmpty()) {
+      alarms.raise(
+          Alarm.VOTER_DOWN,
+          "no response on the Raft port of %s for over %s s; %s of %s voters can still fail without a loss of the quorum"
+              .formatted(
+                  String.join(", ", down), timeoutMillis / 1_000, spare, voters.current().size()));
+      // The next leader needs a whole timeout to find the same voters down.
+      keepsAlarmUntilMillis = nowMillis + 2 * timeoutMillis;
+    } else if (knowsAll) {
+      keepsAlarmUntilMillis = Long.MIN_VALUE;
+    }
+    clearIfOver(nowMillis);
+    return new Report(
+        voters.current().size(), isUp, knowsAll ? OptionalInt.of(spare) : OptionalInt.empty());
+  }
+
+  /**
+   * A new leader counts each follower's silence from its election. So a voter is up only once it
+   * has responded since then, and down only after it has been watched for the whole timeout.
+   */
+  private Map<String, Boolean> verdicts(Set<String> voters, long nowMillis) {
+    watchedSince.keySet().retainAll(voters);
+    Map<String, Long> silence = silentMillis.get();
+    Map<String, Boolean> isUp = new TreeMap<>();
+    for (String voter : voters) {
+      long watched = nowMillis - watchedSince.computeIfAbsent(voter, _ -> nowMillis);
+      // Null if this node has just stopped leading.
+      Long silent = silence.get(voter);
+      if (voter.equals(self) || (silent != null && silent < Math.min(watched, timeoutMillis))) {
+        isUp.put(RaftIds.node(voter), true);
+      } else if (silent != null && watched >= timeoutMillis) {
+        isUp.put(RaftIds.node(voter), false);
+      }
+    }
+    return isUp;
+  }
+
+  /** During a change of the voters, a quorum of both the old and the new ones is needed. */
+  private static int spare(Voters voters, Map<String, Boolean> isUp) {
+    return Stream.of(voters.current(), voters.previous())
+        .filter(set -> !set.isEmpty())
+        .mapToInt(set -> {
+          long up = set.stream().filter(id -> isUp.getOrDefault(RaftIds.node(id), false)).count();
+          return Math.max(0, (int) up - (set.size() / 2 + 1));
+        })
+        .min()
+        .orElse(0);
+  }
+
+  private Report asFollower(Standing standing, Voters voters, long nowMillis) {
+    int size = voters.current().size();
+    long leaderless = Math.min(standing.contactAgeMillis(), nowMillis - runningSinceMillis);
+    if (leaderless < timeoutMillis || !voters.current().contains(self)) {
+      clearIfOver(nowMillis);
+      return new Report(size, Map.of(), OptionalInt.empty());
+    }
+    keepsAlarmUntilMillis = Long.MIN_VALUE;
+    alarms.raise(
+        Alarm.VOTER_DOWN,
+        "this node has had no leader for over %s s; an election needs %s of the %s voters"
+            .formatted(timeoutMillis / 1_000, size / 2 + 1, size));
+    return new Report(size, Map.of(), OptionalInt.of(0));
+  }
+
+  private void clearIfOver(long nowMillis) {
+    if (nowMillis >= keepsAlarmUntilMillis) {
+      alarms.clear(Alarm.VOTER_DOWN);
+    }
+  }
+
+  /** Rows read their own values, because a row that is replaced during a scrape appears twice. */
+  private void publish(Report next) {
+    if (next.equals(report)) {
+      return;
+    }
+    report = next;
+    count.register(next.voters() > 0 ? single(() -> report.voters()) : List.of(), false);
+    tolerated.register(
+        next.tolerated().isPresent()
+            ? single(
+                () -> report.tolerated().stream().asDoubleStream().findAny().orElse(Double.NaN))
+            : List.of(),
+        false);
+    up.register(
+        next.isUp().keySet().stream()
+            .<Row<?>>map(id -> Row.of(Tags.of("peer", id), () -> upValue(id)))
+            .toList(),
+        false);
+  }
+
+  private static List<Row<?>> single(Supplier<Number> value) {
+    return List.of(Row.of(Tags.empty(), value));
+  }
+
+  private double upValue(String node) {
+    Boolean isUp = report.isUp().get(node);
+    return isUp == null ? Double.NaN : isUp ? 1 : 0;
+  }
+
+  /** Removes the metrics, because the registry may outlive this node. */
+  synchronized void close() {
+    isClosed = true;
+    publish(new Report(0, Map.of(), OptionalInt.empty()));
+  }
+}
