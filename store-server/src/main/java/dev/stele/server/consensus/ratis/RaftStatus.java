@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.consensus.ratis.transport.TransportType;
+import dev.stele.server.consensus.ratis.transport.WinnerRule;
 import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
@@ -41,6 +42,7 @@ final class RaftStatus implements RaftView, Leadership {
   private static final long CONTACT_SAMPLE_NANOS = 50_000_000;
 
   private final RaftServer.Division division;
+  private final WinnerRule winner;
   private final StateAge age;
   private final HealthRule health;
   private final Ticker ticker;
@@ -50,7 +52,13 @@ final class RaftStatus implements RaftView, Leadership {
   private volatile Contact contact = new Contact(false, 0, 0);
   private volatile KnownVoters known = new KnownVoters(null, new Voters(Set.of(), Set.of()));
 
-  RaftStatus(RaftServer.Division division, StateAge age, HealthRule health, Ticker ticker) {
+  RaftStatus(
+      RaftServer.Division division,
+      WinnerRule winner,
+      StateAge age,
+      HealthRule health,
+      Ticker ticker) {
+    this.winner = winner;
     this.health = health;
     this.division = division;
     this.age = age;
@@ -73,8 +81,13 @@ final class RaftStatus implements RaftView, Leadership {
 
   @Override
   public boolean leaderReady() {
+    return started && isLeader() && division.getInfo().isLeaderReady();
+  }
+
+  /** Ratis's role alone does not show that this node has won its term. */
+  boolean isLeader() {
     DivisionInfo info = division.getInfo();
-    return started && info.isLeader() && info.isLeaderReady();
+    return info.isLeader() && winner.leads(info.getCurrentTerm());
   }
 
   @Override
@@ -106,6 +119,7 @@ final class RaftStatus implements RaftView, Leadership {
   @Override
   public Optional<String> leader() {
     return Optional.ofNullable(division.getInfo().getLeaderId())
+        .filter(id -> !id.equals(division.getId()) || isLeader())
         .map(RaftPeerId::toString)
         .map(RaftIds::node);
   }
@@ -163,7 +177,7 @@ final class RaftStatus implements RaftView, Leadership {
       return Role.NONE;
     }
     return switch (role) {
-      case LEADER -> Role.LEADER;
+      case LEADER -> isLeader() ? Role.LEADER : Role.CANDIDATE;
       case CANDIDATE -> Role.CANDIDATE;
       case LISTENER -> Role.LEARNER;
       case FOLLOWER, UNRECOGNIZED -> Role.FOLLOWER;
@@ -202,10 +216,10 @@ final class RaftStatus implements RaftView, Leadership {
   }
 
   private Optional<Long> contactNanos(long now) {
-    RaftPeerRole role = division.getInfo().getCurrentRole();
-    if (role == RaftPeerRole.LEADER) {
+    if (isLeader()) {
       return Optional.of(now);
     }
+    RaftPeerRole role = division.getInfo().getCurrentRole();
     if (role != RaftPeerRole.FOLLOWER && role != RaftPeerRole.LISTENER) {
       return Optional.empty();
     }

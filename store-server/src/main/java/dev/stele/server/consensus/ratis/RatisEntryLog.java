@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class RatisEntryLog implements EntryLog {
   private static final String STOPPING = "this node is stopping";
+  private static final String NOT_LEADER = "this node is no longer the leader";
 
   private final RaftServer.Division division;
   private final AppendedEntries appended;
@@ -64,7 +65,7 @@ final class RatisEntryLog implements EntryLog {
       return STOPPING;
     }
     if (!info.isLeader() || !info.isLeaderReady()) {
-      return "this node is no longer the leader";
+      return NOT_LEADER;
     }
     if (TransportType.isTransferring(division)) {
       return "this node is transferring leadership";
@@ -77,6 +78,10 @@ final class RatisEntryLog implements EntryLog {
   /** Returns null, or why the entry is not appended. */
   private @Nullable String append(ProposedEntry batch) {
     long term = division.getInfo().getCurrentTerm();
+    // An election thread can change the term without the lock.
+    if (!TransportType.winner(division).leads(term)) {
+      return NOT_LEADER;
+    }
     if (!batch.reachingLog(term)) {
       return "the entry was proposed in an earlier term";
     }

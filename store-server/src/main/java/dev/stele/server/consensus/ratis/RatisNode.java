@@ -80,7 +80,6 @@ public final class RatisNode {
   private final ConsensusSettings settings;
   private final RaftGroupId groupId;
   private final RaftPeerId self;
-  private final String memberId;
   private final LogActivity activity = new LogActivity();
   private final AppendedEntries appended = new AppendedEntries();
   private final HealthRule health = new HealthRule();
@@ -101,6 +100,7 @@ public final class RatisNode {
   private final LogFeed feed;
   private final HistoryGuard history;
   private final OwnEvidence evidence;
+  private final WinnerGate gate;
 
   private final ElectionTimeouts timeouts;
   private final ClientId client = ClientId.randomId();
@@ -140,10 +140,10 @@ public final class RatisNode {
     this.onLeadership = onLeadership;
     this.groupId = RaftGroupId.valueOf(UUID.fromString(RaftDirectory.of(settings)));
     this.self = RaftPeerId.valueOf(identity.raftId());
-    this.memberId = RaftGroupMemberId.valueOf(self, groupId).toString();
-    RatisMetrics.bind(memberId, meters, activity);
+    RatisMetrics.bind(memberId(), meters, activity);
     VoteSync votes = new VoteSync(hooks.disk(), faults);
     this.holds = new CopyHolds(ticker);
+    this.gate = new WinnerGate(this::division, meters);
     this.denied = new DeniedNodes(store, lifecycle);
     this.history = historyGuard(lifecycle, ticker);
     this.evidence = ownEvidence(lifecycle);
@@ -174,7 +174,7 @@ public final class RatisNode {
     this.division = server.getDivision(groupId);
     this.timeouts = ElectionTimeouts.installAt(division, ticker);
     this.entries = new RatisEntryLog(division, appended, client, callIds);
-    this.status = new RaftStatus(division, age, health, ticker);
+    this.status = new RaftStatus(division, TransportType.winner(division), age, health, ticker);
     this.leaders = new LeaderLog(settings.selfId(), status);
     this.cluster = new ClusterConfiguration(server, division, client, callIds, addresses);
     this.purger = new LogPurger(division, settings.laggardLogBytes(), settings.heapBytes(), holds);
@@ -198,10 +198,11 @@ public final class RatisNode {
       RaftDirectory.leaveOthers(settings.raftDirectory(), transport.group());
     }
     RaftProperties properties =
-        new FirstElectionProperties(
+        new ElectionProperties(
             RatisProperties.of(settings),
             () -> timeouts,
-            () -> division.getInfo().isFollower() && cluster.nodes().size() == 1);
+            () -> division.getInfo().isFollower() && cluster.nodes().size() == 1,
+            gate);
     hooks.properties().accept(properties);
     Parameters parameters = new Parameters();
     TransportType.set(parameters, transport);
@@ -226,7 +227,7 @@ public final class RatisNode {
         new HistoryGuard.OwnRaft(
             () -> division().getInfo().getCurrentTerm(),
             () -> division().getRaftLog().getNextIndex() - 1,
-            () -> division().getInfo().isLeader(),
+            this::isLeader,
             () -> cluster().nodes().size() == 1),
         RestoredLog.firstTerm(settings.raftDirectory()),
         lifecycle,
@@ -253,7 +254,7 @@ public final class RatisNode {
         settings.selfId(),
         voters,
         members.index(),
-        division.getInfo().isLeader(),
+        isLeader(),
         positions().last(),
         positions()::termAt);
   }
@@ -261,6 +262,14 @@ public final class RatisNode {
   private void notifyRole() {
     onLeadership.run();
     status.leadershipChanged();
+  }
+
+  private String memberId() {
+    return RaftGroupMemberId.valueOf(self, groupId).toString();
+  }
+
+  private boolean isLeader() {
+    return status.isLeader();
   }
 
   private RaftServer.Division division() {
@@ -490,7 +499,8 @@ public final class RatisNode {
     if (!started || closing || closedItself()) {
       return;
     }
-    logWorker.run(memberId);
+    gate.maintain();
+    logWorker.run(memberId());
     denied.refresh();
     status.sampleContact();
     if (status.leaderReady()) {
@@ -569,7 +579,7 @@ public final class RatisNode {
     resignation.close();
     TransportType.retire(server);
     new RatisShutdown(server, division).run();
-    RatisMetrics.unbind(memberId, activity);
+    RatisMetrics.unbind(memberId(), activity);
     entries.failInFlight();
   }
 

@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.consensus.ratis.transport.TransportSettings.VoteGuard;
+import dev.stele.server.consensus.ratis.transport.WinnerRule;
 import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.port.FaultPolicy;
 import java.nio.file.Path;
@@ -15,8 +16,8 @@ import org.apache.ratis.server.storage.RaftStorageMetadata;
 public final class SimParts {
   private SimParts() {}
 
-  public static RaftView status(Division division) {
-    RaftStatus status = new RaftStatus(division, null, new HealthRule(), null);
+  public static RaftView status(Division division, WinnerRule winner) {
+    RaftStatus status = new RaftStatus(division, winner, null, new HealthRule(), null);
     status.started();
     return status;
   }

@@ -90,7 +90,11 @@
  * Also, {@code initElection} can save its term while an append or a vote saves a later one. If the
  * earlier term is written last, Ratis's file loses the later term and its vote. {@code VoteFile}
  * restores those that were sent. If the later term was only learned, and not sent yet, the node
- * stops as for a failed write. Fix: lock {@code RaftServerImpl}.
+ * stops as for a failed write. A thread that stalls before {@code initElection} can increment the
+ * term of a leader. One that stalls before {@code changeToLeader}, which checks only the role, can
+ * make a candidate lead a term that it did not win. {@code WinnerRule} guards against both. Fix:
+ * lock {@code RaftServerImpl}, and hold that lock from the last check through {@code
+ * changeToLeader}.
  */
 @NullMarked
 package dev.stele.server.consensus.ratis.patch;

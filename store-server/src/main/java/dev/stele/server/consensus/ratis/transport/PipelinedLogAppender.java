@@ -295,7 +295,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
                 .setReplyId(getFollowerId().toByteString())
                 .setRaftGroupId(
                     ProtoUtils.toRaftGroupIdProtoBuilder(getServer().getMemberId().getGroupId())))
-        .setLeaderTerm(getServer().getInfo().getCurrentTerm())
+        .setLeaderTerm(transport.winner().ledTerm())
         .setLastRaftConfigurationLogEntryProto(entry)
         .setNotification(NotificationProto.newBuilder().setFirstAvailableTermIndex(first.toProto()))
         .build();

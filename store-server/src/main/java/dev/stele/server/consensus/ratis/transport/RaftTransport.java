@@ -77,6 +77,7 @@ final class RaftTransport implements RaftServerRpc {
   private final Map<RaftPeerId, PipelinedLogAppender> appenders =
       new ConcurrentSkipListMap<>(SpareRule.ORDER);
 
+  private final WinnerRule winner = new WinnerRule();
   private final AtomicInteger transfers = new AtomicInteger();
   private @Nullable TransportThreads threads;
   private volatile @Nullable RaftRequestHandler requests;
@@ -172,6 +173,10 @@ final class RaftTransport implements RaftServerRpc {
     }
   }
 
+  WinnerRule winner() {
+    return winner;
+  }
+
   /** Returns the action that ends it. */
   Runnable beginTransfer() {
     transfers.incrementAndGet();
@@ -252,13 +257,17 @@ final class RaftTransport implements RaftServerRpc {
       RaftPeerId self = RaftPeerId.valueOf(request.getServerRequest().getRequestorId());
       settings.votes().syncVoteBeforeSend(request.getCandidateTerm(), self);
     }
+    winner.asking(request, division.getRaftConf());
     try {
-      return ask(
-          request.getServerRequest().getReplyId(),
-          FrameKind.VOTE,
-          stamped(request),
-          RequestVoteReplyProto.parser(),
-          Math.max(settings.askNanos(), roundNanos));
+      RequestVoteReplyProto reply =
+          ask(
+              request.getServerRequest().getReplyId(),
+              FrameKind.VOTE,
+              stamped(request),
+              RequestVoteReplyProto.parser(),
+              Math.max(settings.askNanos(), roundNanos));
+      winner.answered(request, reply);
+      return reply;
     } catch (InterruptedIOException roundEnded) {
       if (request.getPreVote() && division.getInfo().isCandidate()) {
         timeouts.ifPresent(own -> own.preVoteUnanswered(settings.ticker().nanos() - beganNanos));

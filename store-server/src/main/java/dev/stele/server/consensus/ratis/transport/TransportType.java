@@ -75,6 +75,11 @@ public final class TransportType implements RpcType {
     }
   }
 
+  /** Knows which term {@code division} has won. */
+  public static WinnerRule winner(RaftServer.Division division) {
+    return ((RaftTransport) division.getRaftServer().getServerRpc()).winner();
+  }
+
   /** Hands no more appends to {@code server}, which is about to close. */
   public static void retire(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).retire();
@@ -131,7 +136,12 @@ public final class TransportType implements RpcType {
     public RaftServerRpc newRaftServerRpc(RaftServer server) {
       RaftGroupId group = RaftGroupId.valueOf(UUID.fromString(settings.group()));
       return new RaftTransport(
-          settings, server, request -> VoteRule.vote(server.getDivision(group), request));
+          settings,
+          server,
+          request -> {
+            RaftServer.Division division = server.getDivision(group);
+            return winner(division).vote(division, request);
+          });
     }
 
     @Override

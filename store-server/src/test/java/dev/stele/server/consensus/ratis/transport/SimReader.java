@@ -47,7 +47,7 @@ final class SimReader {
   SimReader(SimNode node) {
     this.node = node;
     sweeper = new DeadlineSweeper(node.time::nanos, (what, cause) -> node.time.fail(cause));
-    status = SimParts.status(node);
+    status = SimParts.status(node, node.transport.winner());
     confirmer =
         new LeadershipConfirmer(
             node.toString(),
