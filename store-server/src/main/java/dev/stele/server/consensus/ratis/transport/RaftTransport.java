@@ -394,8 +394,26 @@ final class RaftTransport implements RaftServerRpc {
     return HostPort.of(settings.addresses().apply(peers.get(id)).raft());
   }
 
+  /**
+   * Reports a failure as a refusal, so that the transfer ends by its timeout. After an immediate
+   * exception, Ratis would keep the transfer pending, and reject later transfers and membership
+   * changes until the leader changes (RATIS-2834).
+   */
   @Override
-  public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
+  public StartLeaderElectionReplyProto startLeaderElection(
+      StartLeaderElectionRequestProto request) {
+    try {
+      return askToCampaign(request);
+    } catch (IOException | RuntimeException e) {
+      String successor = request.getServerRequest().getReplyId().toStringUtf8();
+      LOG.atWarn()
+          .addKeyValue("node", settings.selfId())
+          .log("cannot transfer leadership to {}: {}", successor, e.toString());
+      return StartLeaderElectionReplyProto.getDefaultInstance();
+    }
+  }
+
+  private StartLeaderElectionReplyProto askToCampaign(StartLeaderElectionRequestProto request)
       throws IOException {
     return ask(
         request.getServerRequest().getReplyId(),
