@@ -64,7 +64,7 @@ final class SimStalls {
 
   /** A stalled thread does the most harm if it wakes while its node campaigns or leads again. */
   void changedRole(SimNode node) {
-    if (current != null && current.node() == node && random.nextInt(3) == 0) {
+    if (current != null && current.node().equals(node) && random.nextInt(3) == 0) {
       releaseAfter(random.nextInt(node.isLeader() ? 100 : 8), current);
     }
   }
@@ -72,7 +72,7 @@ final class SimStalls {
   /** Whether {@code node} has a term in memory that a stalled thread has yet to save. */
   boolean delaysSave(SimNode node) {
     return current != null
-        && current.node() == node
+        && current.node().equals(node)
         && (current.step() == Situation.STALL_BEFORE_OWN_VOTE
             || current.step() == Situation.STALL_BEFORE_SAVE);
   }
