@@ -458,6 +458,9 @@ final class LifecycleDriver implements Lifecycle {
     }
     postpone(Effect.ClaimPlace.class, FIRST_CLAIM);
     current.saved();
+    if (node.isOpen() && node.last().consensus() instanceof ConsensusNode consensus) {
+      consensus.inquireNow();
+    }
   }
 
   private void openComponents() {

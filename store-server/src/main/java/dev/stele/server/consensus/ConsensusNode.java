@@ -329,6 +329,12 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     });
     health.start();
     timer.resume();
+    inquireNow();
+  }
+
+  /** Asks the peers what this node must know before it votes, without waiting for the timer. */
+  public void inquireNow() {
+    soon(membership::inquire);
   }
 
   public OwnPlace place() {

@@ -222,6 +222,7 @@ final class Inquiry implements Witness {
       evidence.update(Evidence::asked);
     }
     evidence.refresh();
+    raft.mayBeReadyToCampaign();
   }
 
   private Testimony testimony(Answer answer) {

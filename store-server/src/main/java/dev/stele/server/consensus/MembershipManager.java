@@ -79,6 +79,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
     inquiry.maintain();
   }
 
+  /** The part of {@link #maintain} that the first election waits for. On the same thread. */
+  void inquire() {
+    inquiry.maintain();
+  }
+
   /** Sets this node's {@code node.leader-priority}. */
   public void leaderPriority(int priority) {
     leaderPriority = priority;

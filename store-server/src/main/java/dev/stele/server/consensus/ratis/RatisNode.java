@@ -339,6 +339,11 @@ public final class RatisNode {
     return TransportType.inquiries(server);
   }
 
+  /** Lets the first election begin without a timeout, if this node may campaign. Never blocks. */
+  public void mayBeReadyToCampaign() {
+    TransportType.mayBeReadyToCampaign(server);
+  }
+
   public LogPositions positions() {
     return new LogPositions(division);
   }

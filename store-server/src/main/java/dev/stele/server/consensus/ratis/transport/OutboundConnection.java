@@ -70,6 +70,7 @@ final class OutboundConnection implements Handshake.Caller {
   private long contactNanos;
   private volatile long congestedUntilNanos;
   private int failures;
+  private long failedNanos;
 
   /** How often this node has closed the connection since the peer last sent a frame. */
   private long drops;
@@ -306,10 +307,11 @@ final class OutboundConnection implements Handshake.Caller {
         new CallerHandshake(
             settings, peer, Handshake.Purpose.RAFT, this, threads::block, avoidsTls);
     attempt = begun;
-    if (failures == 0) {
+    long pauseNanos = failures <= QUICK_ATTEMPTS ? QUICK_NANOS : settings.retryNanos();
+    long nanos = pauseNanos - (settings.ticker().nanos() - failedNanos);
+    if (failures == 0 || nanos <= 0) {
       resolve(begun);
     } else {
-      long nanos = failures <= QUICK_ATTEMPTS ? QUICK_NANOS : settings.retryNanos();
       Io.later(loop, nanos, () -> resolve(begun));
     }
   }
@@ -428,6 +430,7 @@ final class OutboundConnection implements Handshake.Caller {
     state = State.DOWN;
     channel = null;
     failures = Math.min(failures + 1, QUICK_ATTEMPTS + 1);
+    failedNanos = settings.ticker().nanos();
     if (!wasUp && !unreachable && failures > QUICK_ATTEMPTS) {
       unreachable = true;
       // Only the message: the stack trace is internal to Netty and not useful.

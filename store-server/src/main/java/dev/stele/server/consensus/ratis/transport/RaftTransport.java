@@ -83,6 +83,7 @@ final class RaftTransport implements RaftServerRpc {
   private volatile @Nullable RaftRequestHandler requests;
   private volatile @Nullable DamagedEntryException damage;
   private volatile @Nullable CommitSignal commits;
+  private volatile @Nullable FirstElection firstElection;
   private boolean closed;
 
   RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
@@ -112,7 +113,10 @@ final class RaftTransport implements RaftServerRpc {
     threads = started;
     inquiries.start(started);
     InboundConnections inbound = new InboundConnections(settings.evicted());
-    RaftRequestHandler handler = new RaftRequestHandler(settings, server, voter, groupId, started);
+    FirstElection first = new FirstElection(settings, this, server, groupId, started);
+    firstElection = first;
+    RaftRequestHandler handler =
+        new RaftRequestHandler(settings, server, first.observing(voter), groupId, started);
     requests = handler;
     LeaderFailureDetector failureDetector =
         new LeaderFailureDetector(settings, this, server, groupId, inbound, started);
@@ -175,6 +179,13 @@ final class RaftTransport implements RaftServerRpc {
 
   WinnerRule winner() {
     return winner;
+  }
+
+  void mayBeReadyToCampaign() {
+    FirstElection first = firstElection;
+    if (first != null) {
+      first.mayBeReady();
+    }
   }
 
   /** Returns the action that ends it. */

@@ -80,6 +80,11 @@ public final class TransportType implements RpcType {
     return ((RaftTransport) division.getRaftServer().getServerRpc()).winner();
   }
 
+  /** See {@link FirstElection#mayBeReady}. */
+  public static void mayBeReadyToCampaign(RaftServer server) {
+    ((RaftTransport) server.getServerRpc()).mayBeReadyToCampaign();
+  }
+
   /** Hands no more appends to {@code server}, which is about to close. */
   public static void retire(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).retire();

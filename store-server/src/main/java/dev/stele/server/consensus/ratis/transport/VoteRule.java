@@ -71,7 +71,7 @@ final class VoteRule {
   }
 
   private RequestVoteReplyProto decide() throws IOException {
-    TermIndex last = lastEntry();
+    TermIndex last = lastEntry(division);
     Optional<String> refusal = objection(last);
     if (refusal.isEmpty()) {
       boolean binding = !request.getPreVote();
@@ -80,7 +80,7 @@ final class VoteRule {
       }
       boolean newTerm = binding && ratis.enterTerm(division, request.getCandidateTerm());
       // Ratis appends outside its lock. From here on, no append of an earlier term is acknowledged.
-      last = lastEntry();
+      last = lastEntry(division);
       boolean upToDate = last.compareTo(candidateLast) <= 0;
       if (newTerm || (binding && upToDate)) {
         ratis.saveVote(division, upToDate ? candidate : null);
@@ -101,7 +101,7 @@ final class VoteRule {
   }
 
   /** The last entry of the log or else of the snapshot. Its index is -1 if there is neither. */
-  private TermIndex lastEntry() {
+  static TermIndex lastEntry(Division division) {
     TermIndex last = division.getRaftLog().getLastEntryTermIndex();
     if (last != null) {
       return last;
