@@ -54,7 +54,12 @@ final class Inquiry implements Witness {
   /** A copy asks again within this time, unless it was stopped. */
   private static final Duration COPY_FOR = Duration.ofSeconds(10);
 
+  /** A leader that gave way, and had to be elected again, stays for this long. */
+  private static final Duration STAY_FOR = Duration.ofMinutes(1);
+
   private static final int MAX_PLACE_CHARS = 200;
+
+  private record GaveWay(long term, long atNanos) {}
 
   private record Copy(String description, long seenNanos) {}
 
@@ -68,8 +73,7 @@ final class Inquiry implements Witness {
   private final Map<String, Long> endedNanos = new HashMap<>();
   private @Nullable Long firstNanos;
   private long lastNanos;
-  private boolean wasReached;
-  private boolean isGivingWay;
+  private @Nullable GaveWay gaveWay;
   private boolean hasExplained;
   private volatile @Nullable Copy copy;
 
@@ -143,19 +147,19 @@ final class Inquiry implements Witness {
     if (!isObsolete) {
       known.damage(own).map(Event.DamageFound::new).ifPresent(parts.lifecycle()::report);
     }
-    wasReached |= known.isReached();
     firstNanos = firstNanos == null ? now : firstNanos;
     boolean isInDoubt = known.isInDoubt(own) || !endedNanos.keySet().containsAll(peers);
-    boolean isEager = isInDoubt && now - firstNanos < EAGER_FOR.toNanos();
+    boolean isEager =
+        isInDoubt && (now - firstNanos < EAGER_FOR.toNanos() || known.givesOthersTime(own));
     boolean isDue = now - lastNanos >= EVERY.toNanos() && (isObsolete || isInDoubt || !follows());
     if (isEager || isDue) {
       lastNanos = now;
-      boolean isSuspect =
-          isObsolete || known.twinWitness().isPresent() || (!wasReached && known.isMissed());
+      boolean isSuspect = isObsolete || known.twinWitness().isPresent();
       String suspectAt = isSuspect ? place() : "";
       peers.stream().filter(inFlight::add).forEach(peer -> ask(peer, suspectAt));
-      giveWay(known, own);
-      explain(!isEager && !known.isReached() && !known.mayCampaign(own) && own.voters().size() > 2);
+      giveWay(known, own, now);
+      boolean isWaiting = !isEager && !known.mayCampaign(own) && own.voters().size() > 2;
+      explain(!known.isReached() && (isWaiting || known.isMissed()));
     }
   }
 
@@ -172,18 +176,24 @@ final class Inquiry implements Witness {
         && standing.contactAgeMillis() < EVERY.toMillis();
   }
 
-  private void giveWay(Evidence known, Own own) {
-    boolean was = isGivingWay;
-    isGivingWay = raft.view().leaderReady() && known.givesWay(own);
-    if (isGivingWay && !was) {
+  private void giveWay(Evidence known, Own own, long now) {
+    if (!raft.view().leaderReady() || !known.givesWay(own)) {
+      return;
+    }
+    long term = raft.view().term();
+    if (gaveWay == null || gaveWay.term() != term) {
+      // The other voters may be unable to elect one of their own, and each attempt stalls writes.
+      boolean isBack = gaveWay != null && now - gaveWay.atNanos() < STAY_FOR.toNanos();
+      if (isBack && known.twinWitness().isEmpty()) {
+        return;
+      }
       LOG.atWarn()
           .addKeyValue("node", self)
           .log(
               "transferring leadership, because the peers do not reach this process at its address");
     }
-    if (isGivingWay) {
-      raft.resignation().giveWay();
-    }
+    gaveWay = new GaveWay(term, now);
+    raft.resignation().giveWay();
   }
 
   private void explain(boolean isUnreached) {
@@ -191,8 +201,8 @@ final class Inquiry implements Witness {
       LOG.atWarn()
           .addKeyValue("node", self)
           .log(
-              "not campaigning, because no peer has reached this process at {}. Start the other"
-                  + " nodes, and check that their Raft ports and this one are reachable",
+              "no peer has reached this process at {}. Start the other nodes, and check that their"
+                  + " Raft ports and this one are reachable. If this process is a clone, stop it",
               parts.settings().self().raft());
       hasExplained = true;
     }
@@ -328,22 +338,21 @@ final class Inquiry implements Witness {
                   .filter(it -> it.raftId().equals(raftId))
                   .filter(it -> it.log().process() == asker || MoveRecorder.takesPart(raft, it))
                   .map(it -> new Participant(it.log().process(), it.log().last()));
-          if (!suspectAt.isEmpty() && found.filter(it -> it.id() == asker).isEmpty()) {
-            copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
+          // A silent address is no evidence of a copy.
+          if (!suspectAt.isEmpty() && found.filter(it -> it.id() != asker).isPresent()) {
+            copy = new Copy(describe(node, suspectAt), parts.ticker().nanos());
           }
           return found;
         });
   }
 
-  private String describe(String node, String place, Optional<Participant> found) {
+  private String describe(String node, String place) {
     String printable = place.replaceAll("[^ -~]", "?");
-    return "%s runs as %s, but %s responds at that node's Raft address %s%s"
+    return "%s runs as %s, but another process responds at that node's Raft address %s"
         .formatted(
             printable.substring(0, Math.min(printable.length(), MAX_PLACE_CHARS)),
             node,
-            found.isPresent() ? "another process" : "nothing",
-            raft.cluster().address(node).map(NodeAddress::raft).orElse(""),
-            found.isPresent() ? "" : ". It is a clone, or that address is blocked");
+            raft.cluster().address(node).map(NodeAddress::raft).orElse(""));
   }
 
   /** Describes a copy that has asked lately. */

@@ -11,6 +11,7 @@ import dev.stele.client.kind.KindPolicy;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.ConfigBuilder;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.lifecycle.Evidence;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.server.testing.proxy.TcpProxy;
@@ -28,6 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A node's machine is cloned, or its disk is reverted, and it starts with unchanged settings. */
 @Tag("integration")
@@ -48,7 +51,7 @@ final class CopiedNodeTest {
   }
 
   @Test
-  void aCloneIsNotElectedEvenIfItHasTheBestLogAndTheDoctorNamesIt() throws Exception {
+  void aCloneThatLedWhileItsOriginalWasDownLosesNoWriteAndTheDoctorNamesIt() throws Exception {
     start(3);
     cluster.stop(2);
     write(0, "app/acknowledged");
@@ -60,16 +63,19 @@ final class CopiedNodeTest {
     cluster.restart(2);
 
     try (StoreServer clone = StoreServer.start(config.build())) {
-      awaitDoctor(2, "copied-node", at.raft(), "runs as n0, but nothing responds");
-      assertThat(clone.whyNotReady()).isPresent();
-      assertThat(cluster.node(2).whyNotReady()).isPresent();
+      // To n2, this clone looks like n0 behind a firewall.
+      assertThat(clone.awaitReady(TIMEOUT)).isTrue();
+      try (StoreClient client = client(at.api())) {
+        LocalRelay.put(client, "app/cloned", "app/cloned");
+      }
 
       cluster.mend();
       await()
           .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(clone.whyNotReady().orElse("")).contains("it is a copy"));
-      awaitDoctor(2, at.raft(), "runs as n0, but another process responds");
+      awaitDoctor(2, "copied-node", at.raft(), "runs as n0, but another process responds");
       assertAllHave("app/acknowledged");
+      assertAllHave("app/cloned");
     }
   }
 
@@ -165,15 +171,24 @@ final class CopiedNodeTest {
     write(1, "app/later");
   }
 
-  @Test
-  void theDoctorDoesNotTakeAMemberWithABlockedAddressForACertainClone() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"raft.listen", "api.listen"})
+  void aMemberWithABlockedAddressCompletesAQuorumAndIsNotTakenForAClone(String listener)
+      throws Exception {
     start(3);
-    IntStream.range(0, 3).forEach(cluster::kill);
-    String raft = MovedConfigs.elsewhere(0).raft();
-    cluster.restart(0, old -> unchanged(0).set("raft.listen", raft).build());
+    cluster.stop(2);
+    cluster.stop(1);
+    cluster.kill(0);
+    String elsewhere = MovedConfigs.elsewhere(0).raft();
+    cluster.restart(0, old -> unchanged(0).set(listener, elsewhere).build());
     cluster.restart(1);
 
-    awaitDoctor(1, "runs as n0", "or that address is blocked", "make its address reachable");
+    await().atMost(TIMEOUT).until(() -> cluster.leader().isPresent());
+
+    await()
+        .during(Duration.ofMillis(Evidence.UNREACHABLE_MILLIS))
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> assertThat(doctor(1)).contains("n0").doesNotContain("copied-node"));
   }
 
   @Test
@@ -187,8 +202,7 @@ final class CopiedNodeTest {
 
     await().atMost(TIMEOUT).until(() -> cluster.leader().isPresent());
     String leader = apis.get(cluster.leader().orElseThrow());
-    try (StoreClient client =
-        LocalRelay.client(List.of(leader)).discovery(false).requestTimeout(TIMEOUT).build()) {
+    try (StoreClient client = client(leader)) {
       LocalRelay.put(client, "app/later", "written");
       assertThat(LocalRelay.read(client, "app/later", ReadMode.linearizable()))
           .isEqualTo("written");
@@ -231,11 +245,11 @@ final class CopiedNodeTest {
   }
 
   private void awaitDoctor(int node, String... evidence) {
-    await()
-        .atMost(TIMEOUT)
-        .untilAsserted(() ->
-            assertThat(LocalRelay.stele("doctor", "-o", "json", "--endpoints", endpoint(node)))
-                .contains(evidence));
+    await().atMost(TIMEOUT).untilAsserted(() -> assertThat(doctor(node)).contains(evidence));
+  }
+
+  private String doctor(int node) {
+    return LocalRelay.stele("doctor", "-o", "json", "--endpoints", endpoint(node));
   }
 
   private void write(int node, String key) {
@@ -254,10 +268,11 @@ final class CopiedNodeTest {
   }
 
   private StoreClient client(int node) {
-    return LocalRelay.client(List.of(endpoint(node)))
-        .discovery(false)
-        .requestTimeout(TIMEOUT)
-        .build();
+    return client(endpoint(node));
+  }
+
+  private static StoreClient client(String endpoint) {
+    return LocalRelay.client(List.of(endpoint)).discovery(false).requestTimeout(TIMEOUT).build();
   }
 
   private String endpoint(int node) {

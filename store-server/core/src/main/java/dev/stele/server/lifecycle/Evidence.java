@@ -35,6 +35,11 @@ public record Evidence(
   public static final long WITHHELD_MILLIS = 2_000;
 
   /**
+   * A process campaigns although a peer finds nobody at its address, once that has lasted so long.
+   */
+  public static final long MISSED_MILLIS = 2_000;
+
+  /**
    * A peer's latest testimony.
    *
    * @param committed the last entry that it has called committed, unless it has since lost that
@@ -45,12 +50,16 @@ public record Evidence(
       Testimony testimony, LogPosition committed, long missedMillis, long withheldMillis) {
     private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0, 0);
 
+    private boolean findsNobody() {
+      return testimony.found() == Found.NOBODY;
+    }
+
     private Heard then(Testimony next, long elapsedMillis) {
       // A peer forgets its commit index when it restarts.
       boolean isKept = next.last().map(last -> reaches(last, committed)).orElse(true);
       // An only voter may be a reverted first member, whose entries no other voter has.
       LogPosition stated = next.voters() == 1 ? LogPosition.NONE : next.committed();
-      boolean missesAgain = next.found() == Found.NOBODY && testimony.found() == Found.NOBODY;
+      boolean missesAgain = next.found() == Found.NOBODY && findsNobody();
       boolean withholdsAgain =
           next.found() == Found.WITHHELD && testimony.found() == Found.WITHHELD;
       // One pause of this process must not suffice.
@@ -178,30 +187,35 @@ public record Evidence(
 
   /** Of two voters, neither can be elected without the other, which then has to take any leader. */
   public boolean mayCampaign(Own own) {
-    return (isReached || own.voters().size() <= 2 || isPresumedReachable(own) || hasOnlySilence())
+    return (isReached || own.voters().size() <= 2 || hasWaited(own))
         && twinWitness().isEmpty()
         && objectionToVote(own, own.last()).isEmpty();
   }
 
   /**
-   * A peer that cannot check the address may need this node as its leader. If another finds nobody
-   * there, that peer's link may be at fault, so the others only get time to elect one of their own.
+   * Silence is no evidence, whether of a peer or of this member's address, so it only delays the
+   * campaign. A peer that does not respond at all cannot vote, and gets the question first when it
+   * returns.
    */
-  private boolean isPresumedReachable(Own own) {
-    Predicate<Heard> hasJustMissed =
-        it -> it.testimony().found() == Found.NOBODY && it.missedMillis() < UNREACHABLE_MILLIS;
-    return heard.values().stream().anyMatch(it -> it.testimony().found() == Found.UNCHECKED)
-        && heard.values().stream().noneMatch(hasJustMissed)
-        && !isUnreachable(own);
+  private boolean hasWaited(Own own) {
+    if (heard.values().stream().anyMatch(Heard::findsNobody)) {
+      return !givesOthersTime(own);
+    }
+    // A peer that cannot check the address may need this node as its leader.
+    return heard.values().stream()
+        .anyMatch(it ->
+            it.testimony().found() == Found.UNCHECKED || it.withheldMillis() >= WITHHELD_MILLIS);
   }
 
   /**
-   * Silence is no evidence, so a peer that could vote delays the campaign only briefly. A peer that
-   * does not respond at all cannot vote, and gets the question first when it returns.
+   * Whether peers have only just begun to find nobody at this member's address. A firewall looks
+   * like a clone whose original is down, so the other voters get time to elect one of their own.
+   * They get twice as long if they are a quorum by themselves.
    */
-  private boolean hasOnlySilence() {
-    return heard.values().stream().anyMatch(it -> it.withheldMillis() >= WITHHELD_MILLIS)
-        && heard.values().stream().noneMatch(it -> it.testimony().found() == Found.NOBODY);
+  public boolean givesOthersTime(Own own) {
+    long millis = isQuorumOfOthers(own, Heard::findsNobody) ? 2 * MISSED_MILLIS : MISSED_MILLIS;
+    return heard.values().stream().anyMatch(Heard::findsNobody)
+        && heard.values().stream().allMatch(it -> it.missedMillis() < millis);
   }
 
   /**
@@ -236,12 +250,13 @@ public record Evidence(
 
   /** Whether voters that are a quorum by themselves cannot reach this process. */
   public boolean isUnreachable(Own own) {
-    long missing =
-        own.otherVoters()
-            .filter(id -> heard.containsKey(id))
-            .filter(id -> heard.get(id).missedMillis() >= UNREACHABLE_MILLIS)
-            .count();
-    return 2 * missing > own.voters().size();
+    return isQuorumOfOthers(own, it -> it.missedMillis() >= UNREACHABLE_MILLIS);
+  }
+
+  private boolean isQuorumOfOthers(Own own, Predicate<Heard> counts) {
+    long count =
+        own.otherVoters().map(id -> heard.getOrDefault(id, Heard.NOTHING)).filter(counts).count();
+    return 2 * count > own.voters().size();
   }
 
   /** Whether any peer has long failed to reach this process. */

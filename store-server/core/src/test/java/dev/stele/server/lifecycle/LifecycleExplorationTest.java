@@ -166,6 +166,7 @@ final class LifecycleExplorationTest {
   @ParameterizedTest
   @CsvSource({
     "SILENCE_PREVENTS_A_CAMPAIGN, writes do not resume",
+    "SILENT_ADDRESS_PREVENTS_A_CAMPAIGN, a silent address prevents an election",
     "ABSENT_PEER_IS_NOT_ASKED_AGAIN, a clone that no peer calls is elected"
   })
   void eachMutantOfTheRuleForSilenceHasACounterexample(CopyMutant mutant, String rule) {

@@ -17,6 +17,9 @@ final class Answers {
   /** A bit for each member that last answered without knowing of this member's addition. */
   int unchecked;
 
+  /** A bit for each member that last found another process at this member's address. */
+  int twins;
+
   /** By member: how many times in a row it has found nobody at this member's address. */
   final int[] misses;
 

@@ -77,7 +77,7 @@ record CopyEvidence(CopyWorld world) {
             && has(CopyMutant.UNCHECKED_ADDRESS_COUNTS_AS_REACHED)) {
           asker.evidence = asker.evidence.called();
         }
-        world.rules.answered(asker, member, peer, testimony.found() == Found.NOBODY);
+        world.rules.answered(asker, member, peer, testimony.found());
       }
     }
     asker.evidence = asker.evidence.asked();
@@ -163,6 +163,11 @@ record CopyEvidence(CopyWorld world) {
     }
     if (has(CopyMutant.CLONE_CAMPAIGNS)) {
       return known.objectionToVote(own, own.last()).isEmpty();
+    }
+    if (has(CopyMutant.SILENT_ADDRESS_PREVENTS_A_CAMPAIGN)
+        && !known.isReached()
+        && known.heard().values().stream().anyMatch(it -> it.testimony().found() == Found.NOBODY)) {
+      return false;
     }
     // Ratis elects an only voter without a request that the transport could refuse.
     return machine.voters() == 1 || known.mayCampaign(own);

@@ -2,6 +2,7 @@
 package dev.stele.server.lifecycle.model;
 
 import dev.stele.server.lifecycle.Damage;
+import dev.stele.server.lifecycle.Testimony.Found;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CopyRules {
   /** After so many misses in a row, a peer has had time to be elected itself. */
-  private static final int LASTING_MISSES = 4;
+  private static final int LASTING_MISSES = 2;
 
   final Set<Limit> used = EnumSet.noneOf(Limit.class);
   @Nullable String violation;
@@ -76,9 +77,10 @@ final class CopyRules {
   }
 
   /** A question to {@code member} has ended, with the answer of {@code peer} if there is one. */
-  void answered(Machine asker, int member, @Nullable Machine peer, boolean findsNobody) {
+  void answered(Machine asker, int member, @Nullable Machine peer, Found found) {
     Answers answers = asker.answers;
-    answers.misses[member] = findsNobody ? answers.misses[member] + 1 : 0;
+    answers.misses[member] = found == Found.NOBODY ? answers.misses[member] + 1 : 0;
+    answers.twins = (answers.twins & ~(1 << member)) | (found == Found.TWIN ? 1 << member : 0);
     answers.unchecked &= ~(1 << member);
     answers.sharedSince[member] = 0;
     answers.hasAnswered[member] = peer != null;
@@ -148,10 +150,7 @@ final class CopyRules {
     if (isForked || isLone(leader, conflicts)) {
       return;
     }
-    if (!leader.isAddressed
-        && leader.voters() > 2
-        && !seemsCutOffFromSome(leader.answers)
-        && !hasOnlySilence(leader.answers)) {
+    if (!leader.isAddressed && leader.voters() > 2 && !seemsCutOff(leader.answers)) {
       violate("a clone that no peer calls is elected");
     } else if (conflicts) {
       fork(
@@ -162,16 +161,15 @@ final class CopyRules {
     latestLog = leader.log;
   }
 
-  /** A real member gets these answers if one peer lags, and the others' calls to it are lost. */
-  private static boolean seemsCutOffFromSome(Answers answers) {
-    return answers.unchecked != 0
-        && IntStream.of(answers.misses).allMatch(it -> it == 0 || it >= LASTING_MISSES);
-  }
-
-  /** A real member gets no more than this from peers that keep withholding their answers. */
-  private static boolean hasOnlySilence(Answers answers) {
-    return IntStream.of(answers.withheld).anyMatch(it -> it > 1)
-        && IntStream.of(answers.misses).allMatch(it -> it == 0);
+  /**
+   * A real member gets these answers if its peers' calls to it are lost for some time, or if the
+   * peers lag or keep withholding their answers.
+   */
+  private static boolean seemsCutOff(Answers answers) {
+    int misses = IntStream.of(answers.misses).max().orElseThrow();
+    boolean isUnchecked =
+        answers.unchecked != 0 || IntStream.of(answers.withheld).anyMatch(it -> it > 1);
+    return answers.twins == 0 && (misses == 0 ? isUnchecked : misses >= LASTING_MISSES);
   }
 
   /** Whether a peer has shown a term that {@code voter} once had committed, and now lacks. */
@@ -297,6 +295,9 @@ final class CopyRules {
         violate("two leaders that are in contact keep serving");
       }
     }
+    if (!isForked && leaders.isEmpty() && running().anyMatch(this::canLeadWithoutAddress)) {
+      violate("a silent address prevents an election");
+    }
     if (isForked || !(isQuorum(this::isIntact) || (allAnswer && allVotersArePresent()))) {
       return;
     }
@@ -306,6 +307,16 @@ final class CopyRules {
     } else if (allAnswer) {
       requireRepairs(leader);
     }
+  }
+
+  /** Whether Raft alone would elect {@code machine}, although no peer can call it. */
+  private boolean canLeadWithoutAddress(Machine machine) {
+    int own = machine.member;
+    return !wasCopied(machine)
+        && machine.countsVoteOf(own)
+        && running().noneMatch(it -> world.callee(it, own) != null)
+        && running().allMatch(it -> CopyWorld.isUpToDate(machine.log, it.log))
+        && isQuorum(member -> member == own || isIntact(member));
   }
 
   private void requireRepairs(Machine leader) {
