@@ -188,6 +188,7 @@ public final class NodeStatusReader implements PeerStateHashes {
         .ifPresent(own -> response.setSyncMillis(own.medianMillis()));
     return response
         .setLeaderPriority(context.membership().leaderPriority())
+        .setCannotCallLeader(readiness.link().isDown())
         .setAccess(RelayFeed.access(context))
         .addAllBlockingVoters(requests.disks().blockingVoters())
         .setStatus(status)

@@ -48,6 +48,7 @@ final class Succession {
   /** Why a leader gives way, the most urgent first. */
   enum Cause {
     STALLED("this node is stalled"),
+    API_BLOCKED("a quorum cannot call this node's API port"),
     LOW_SPACE("this node is low on disk space"),
     SLOW_DISK("this node's disk is far slower than those of a quorum"),
     PRIORITY("that node has a higher node.leader-priority");
@@ -103,7 +104,7 @@ final class Succession {
     long settleNanos =
         switch (cause) {
           case STALLED -> STALL_SETTLE.toNanos();
-          case LOW_SPACE -> 0;
+          case API_BLOCKED, LOW_SPACE -> 0;
           case SLOW_DISK -> SETTLE.toNanos();
           case PRIORITY -> SETTLE.toNanos() << doublings;
         };
@@ -133,6 +134,8 @@ final class Succession {
       case STALLED ->
           self.health().stalled()
               && (status.getHealthy() || status.getApplied() >= peer.getCommitIndex());
+      // The report came from the peer's API port. If all ports are closed, there is no report.
+      case API_BLOCKED -> peer.getCannotCallLeader();
       case LOW_SPACE -> self.lowOnSpace() && hasSpace;
       case SLOW_DISK ->
           hasSpace

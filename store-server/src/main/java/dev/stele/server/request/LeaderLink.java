@@ -55,6 +55,16 @@ public final class LeaderLink {
   }
 
   /**
+   * Whether the probes of the current leader keep failing. Unlike the problem, an election ends it.
+   */
+  public boolean isDown() {
+    Optional<NodeAddress> now = leader.get();
+    synchronized (this) {
+      return failures >= FAILURES && now.equals(probed);
+    }
+  }
+
+  /**
    * One thread calls this several times a second.
    *
    * @param probe calls a node, and returns why that failed

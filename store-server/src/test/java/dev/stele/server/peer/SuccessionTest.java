@@ -63,6 +63,15 @@ final class SuccessionTest {
   }
 
   @Test
+  void aLeaderGivesWayOnlyIfAMajorityReportsThatItCannotCallIt() {
+    NodeResponse.Builder cutOff = peer("a").setCannotCallLeader(true);
+    assertThat(step(syncing(1), cutOff, peer("b").setCannotCallLeader(true)))
+        .hasValue(new Step(Cause.API_BLOCKED, "a"));
+    assertThat(step(syncing(1), cutOff, peer("b"))).isEmpty();
+    assertThat(step(syncing(1), cutOff)).as("another API port is closed too").isEmpty();
+  }
+
+  @Test
   void aStalledLeaderGivesWayToTheBestOfAWorkingMajority() {
     assertThat(step(STALLED, peer("a", Alarm.DISK_LOW), peer("b")))
         .hasValue(new Step(Cause.STALLED, "b"));

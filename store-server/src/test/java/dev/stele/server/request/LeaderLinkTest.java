@@ -65,8 +65,11 @@ final class LeaderLinkTest {
   @Test
   void anElectionDoesNotHideTheProblemUnlessThisNodeWinsIt() {
     fail(FAILURES);
+    assertThat(link.isDown()).isTrue();
     leader = N2;
+    assertThat(link.isDown()).as("the new leader must not give way yet").isFalse();
     fail(1);
+    assertThat(link.isDown()).isFalse();
     assertThat(link.problem()).isPresent();
 
     leader = Optional.empty();

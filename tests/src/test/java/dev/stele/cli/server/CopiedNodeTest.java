@@ -158,12 +158,24 @@ final class CopiedNodeTest {
         TcpProxy.Route.to(configs.get(0).cluster().nodes().getFirst().raft()).server();
     try (var _ = new TcpProxy(listed, () -> TcpProxy.Route.to(raft))) {
       cluster.restart(0, old -> unchanged(0).set("raft.listen", raft).build());
-      await()
-          .atMost(TIMEOUT)
-          .until(() -> {
-            LocalRelay.stele("cluster", "transfer", "n0", "--endpoints", endpoint(1));
-            return cluster.leader().equals(OptionalInt.of(0));
-          });
+      transferToFirstNode();
+    }
+
+    await().atMost(TIMEOUT).until(() -> cluster.leader().orElse(0) != 0);
+
+    write(1, "app/later");
+  }
+
+  @Test
+  void aLeaderWhoseApiPortItsMembersCannotCallGivesWay() throws Exception {
+    start(3);
+    cluster.stop(0);
+    String api = MovedConfigs.elsewhere(0).api();
+    InetSocketAddress listed =
+        TcpProxy.Route.to(configs.get(0).cluster().nodes().getFirst().api()).server();
+    try (var _ = new TcpProxy(listed, () -> TcpProxy.Route.to(api))) {
+      cluster.restart(0, old -> unchanged(0).set("api.listen", api).build());
+      transferToFirstNode();
     }
 
     await().atMost(TIMEOUT).until(() -> cluster.leader().orElse(0) != 0);
@@ -216,6 +228,15 @@ final class CopiedNodeTest {
       client.facts().put(Keys.kind("app"), KindPolicy.bytes()).join();
     }
     cluster.mend();
+  }
+
+  private void transferToFirstNode() {
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> {
+          LocalRelay.stele("cluster", "transfer", "n0", "--endpoints", endpoint(1));
+          return cluster.leader().equals(OptionalInt.of(0));
+        });
   }
 
   private ConfigBuilder unchanged(int node) {
