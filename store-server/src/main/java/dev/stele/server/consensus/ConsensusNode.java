@@ -161,6 +161,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
         self,
         settings.electionTimeoutMax(),
         () -> raft.cluster().progress().silentMillis(),
+        node -> raft.cluster().address(node),
         alarms,
         meters);
   }

@@ -62,8 +62,10 @@ public final class PeerSurvey implements AutoCloseable {
     ask(peers, question, answer -> read(answer) instanceof HasData peer && !peer.admits())
         .forEach(reply ->
             answers.put(
-                reply.peer(),
-                reply.response() == null ? failed(reply.status()) : read(reply.response())));
+                reply.peer().id(),
+                reply.response() == null
+                    ? failed(reply.status(), reply.peer().api())
+                    : read(reply.response())));
     return answers;
   }
 
@@ -76,22 +78,27 @@ public final class PeerSurvey implements AutoCloseable {
         : new SurveyAnswer.Empty(peer.phase().joins());
   }
 
-  /** Any status that a server has chosen, and a failed TLS handshake, show that something runs. */
-  static SurveyAnswer failed(Status status) {
+  /**
+   * Any status that a server has chosen, and a failed TLS handshake, show that something runs.
+   *
+   * @param address identifies the peer to an operator whose node ids are generated
+   */
+  static SurveyAnswer failed(Status status, String address) {
     Optional<Throwable> tls =
         Optional.ofNullable(status.getCause()).stream()
             .flatMap(cause -> Throwables.getCausalChain(cause).stream())
             .filter(SSLException.class::isInstance)
             .findFirst();
     String why = tls.map(Throwable::getMessage).orElse(String.valueOf(status.getDescription()));
+    String at = " (" + address + ")";
     return switch (status.getCode()) {
       case UNAVAILABLE ->
           tls.isPresent()
-              ? new Refuses("TLS failed: " + why)
-              : new Silent(rootCause(status).orElse(why));
-      case DEADLINE_EXCEEDED -> new Silent("timed out");
-      case CANCELLED -> new Silent(why);
-      default -> new Refuses(why);
+              ? new Refuses("TLS failed: " + why + at)
+              : new Silent(rootCause(status).orElse(why) + at);
+      case DEADLINE_EXCEEDED -> new Silent("timed out" + at);
+      case CANCELLED -> new Silent(why + at);
+      default -> new Refuses(why + at);
     };
   }
 
@@ -102,7 +109,7 @@ public final class PeerSurvey implements AutoCloseable {
         .map(Throwable::getMessage);
   }
 
-  private record Reply(String peer, @Nullable Answer response, Status status) {}
+  private record Reply(NodeAddress peer, @Nullable Answer response, Status status) {}
 
   /**
    * Asks the leader whether this node may set its data aside. Returns why not, or empty if it may.
@@ -168,7 +175,7 @@ public final class PeerSurvey implements AutoCloseable {
                 if (status.getCode() == Status.Code.UNAVAILABLE) {
                   unreachable.add(node.id());
                 }
-                return arrived.add(new Reply(node.id(), answer, status));
+                return arrived.add(new Reply(node, answer, status));
               });
     }
     List<Reply> replies = new ArrayList<>();

@@ -6,6 +6,7 @@ import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.port.Leadership.Standing;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
@@ -16,9 +17,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -36,6 +39,7 @@ final class VoterMonitor {
   private final String self;
   private final long timeoutMillis;
   private final Supplier<Map<String, Long>> silentMillis;
+  private final Function<String, Optional<NodeAddress>> addresses;
   private final Alarms alarms;
   private final MultiGauge count;
   private final MultiGauge up;
@@ -59,16 +63,19 @@ final class VoterMonitor {
   /**
    * @param self this node's Raft id
    * @param silentMillis at the leader, the time since each follower's last response, by Raft id
+   * @param addresses by node id
    */
   VoterMonitor(
       String self,
       Duration electionTimeout,
       Supplier<Map<String, Long>> silentMillis,
+      Function<String, Optional<NodeAddress>> addresses,
       Alarms alarms,
       MeterRegistry meters) {
     this.self = self;
     this.timeoutMillis = Math.max(MIN_TIMEOUT_MILLIS, 2 * electionTimeout.toMillis());
     this.silentMillis = silentMillis;
+    this.addresses = addresses;
     this.alarms = alarms;
     this.count =
         MultiGauge.builder("stele.voters")
@@ -111,7 +118,11 @@ final class VoterMonitor {
     Set<String> all = new HashSet<>(voters.current());
     all.addAll(voters.previous());
     Map<String, Boolean> isUp = verdicts(all, nowMillis);
-    List<String> down = isUp.keySet().stream().filter(id -> !isUp.getOrDefault(id, true)).toList();
+    List<String> down =
+        isUp.keySet().stream()
+            .filter(id -> !isUp.getOrDefault(id, true))
+            .map(this::withAddress)
+            .toList();
     boolean knowsAll = all.stream().map(RaftIds::node).allMatch(isUp::containsKey);
     int spare = spare(voters, isUp);
     if (!down.isEmpty()) {
@@ -128,6 +139,11 @@ final class VoterMonitor {
     clearIfOver(nowMillis);
     return new Report(
         voters.current().size(), isUp, knowsAll ? OptionalInt.of(spare) : OptionalInt.empty());
+  }
+
+  /** A generated node id, as under etcd's flags, means nothing to an operator. */
+  private String withAddress(String node) {
+    return node + addresses.apply(node).map(it -> " (" + it.raft() + ")").orElse("");
   }
 
   /**

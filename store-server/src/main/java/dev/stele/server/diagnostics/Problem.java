@@ -35,7 +35,7 @@ enum Problem {
   AWAITING_FOUNDERS(
       CRITICAL,
       "The nodes without data wait for %s before they form a cluster",
-      "Start all nodes in cluster.nodes, and correct any address, secret or certificate that the evidence names. If the cluster has run before, mount the volumes of the waiting nodes and restart them.",
+      "Start all nodes in cluster.nodes or --initial-cluster, and correct any address, secret or certificate that the evidence names. If the cluster has run before, mount the volumes of the waiting nodes and restart them.",
       "troubleshoot.md#a-new-cluster-does-not-form"),
   NO_LEADER(
       CRITICAL,

@@ -13,13 +13,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 final class PeerSurveyTest {
+  private static SurveyAnswer failed(Status status) {
+    return PeerSurvey.failed(status, "h:7400");
+  }
+
   @ParameterizedTest
   @EnumSource(
       mode = EnumSource.Mode.EXCLUDE,
       names = {"OK", "UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"})
   void aStatusFromAServerIsARefusal(Status.Code code) {
-    assertThat(PeerSurvey.failed(code.toStatus().withDescription("no")))
-        .isEqualTo(new SurveyAnswer.Refuses("no"));
+    assertThat(failed(code.toStatus().withDescription("no")))
+        .isEqualTo(new SurveyAnswer.Refuses("no (h:7400)"));
   }
 
   @Test
@@ -27,16 +31,16 @@ final class PeerSurveyTest {
     Status status =
         Status.UNAVAILABLE.withCause(new IOException(new SSLHandshakeException("unknown CA")));
 
-    assertThat(PeerSurvey.failed(status))
-        .isEqualTo(new SurveyAnswer.Refuses("TLS failed: unknown CA"));
+    assertThat(failed(status))
+        .isEqualTo(new SurveyAnswer.Refuses("TLS failed: unknown CA (h:7400)"));
   }
 
   @Test
   void onlyAnUnreachablePeerIsSilent() {
-    assertThat(PeerSurvey.failed(Status.UNAVAILABLE.withCause(new ConnectException())))
+    assertThat(failed(Status.UNAVAILABLE.withCause(new ConnectException())))
         .isInstanceOf(SurveyAnswer.Silent.class);
-    assertThat(PeerSurvey.failed(Status.UNAVAILABLE.withCause(new ConnectException("refused"))))
-        .isEqualTo(new SurveyAnswer.Silent("refused"));
-    assertThat(PeerSurvey.failed(Status.DEADLINE_EXCEEDED)).isInstanceOf(SurveyAnswer.Silent.class);
+    assertThat(failed(Status.UNAVAILABLE.withCause(new ConnectException("refused"))))
+        .isEqualTo(new SurveyAnswer.Silent("refused (h:7400)"));
+    assertThat(failed(Status.DEADLINE_EXCEEDED)).isInstanceOf(SurveyAnswer.Silent.class);
   }
 }

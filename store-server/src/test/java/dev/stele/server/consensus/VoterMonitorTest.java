@@ -8,6 +8,7 @@ import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.port.Leadership.Standing;
+import dev.stele.server.port.NodeAddress;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.HashMap;
@@ -23,7 +24,13 @@ final class VoterMonitorTest {
   private final Alarms alarms = new Alarms(Alarms.Listener.NONE);
   private final Map<String, Long> silentMillis = new HashMap<>();
   private final VoterMonitor monitor =
-      new VoterMonitor("a", Duration.ofSeconds(1), () -> silentMillis, alarms, meters);
+      new VoterMonitor(
+          "a",
+          Duration.ofSeconds(1),
+          () -> silentMillis,
+          id -> Optional.of(new NodeAddress(id, id + ":7400", id + ":7401")),
+          alarms,
+          meters);
   private Voters voters = new Voters(Set.of("a", "b", "c"), Set.of());
   private long term = 1;
   private long nowMillis;
@@ -82,7 +89,8 @@ final class VoterMonitorTest {
     assertThat(shown()).isEqualTo("1 of 3 [a=1, b=1, c=1]");
     lead(1, "b");
     assertThat(shown()).isEqualTo("0 of 3 [a=1, b=1, c=0] alarm");
-    assertThat(alarms.raised().get(Alarm.VOTER_DOWN)).contains("Raft port of c", "0 of 3 voters");
+    assertThat(alarms.raised().get(Alarm.VOTER_DOWN))
+        .contains("Raft port of c (c:7401)", "0 of 3 voters");
     lead(1, "b", "c");
     assertThat(shown()).isEqualTo("1 of 3 [a=1, b=1, c=1]");
   }

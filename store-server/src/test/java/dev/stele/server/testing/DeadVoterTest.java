@@ -20,12 +20,13 @@ final class DeadVoterTest {
       int leader = cluster.awaitLeader(MAX_WAIT);
       int dead = (leader + 1) % 3;
       try (RawClient client = new RawClient(cluster.endpoints().get(leader))) {
+        String address = cluster.node(dead).config().cluster().nodes().get(dead).raft();
         cluster.kill(dead);
         List<NodeAlarm> raised =
             await().atMost(MAX_WAIT).until(() -> alarms(client), all -> !all.isEmpty());
         assertThat(raised).extracting(NodeAlarm::getName).containsExactly("VOTER_DOWN");
         assertThat(raised.getFirst().getDetail())
-            .contains("port of n" + dead + " ", "0 of 3 voters");
+            .contains("port of n%s (%s)".formatted(dead, address), "0 of 3 voters");
         await().atMost(MAX_WAIT).until(() -> cluster.node(leader).whyNotReady().isEmpty());
 
         cluster.restart(dead);

@@ -342,6 +342,7 @@ final class RejoinTest {
     assertThat(cluster.node(1).awaitReady(Duration.ofSeconds(8))).isFalse();
     awaitUnready(1, "waits for n0 before it forms a cluster");
     awaitUnready(1, "n0 does not respond");
+    awaitUnready(1, "(" + cluster.node(1).config().cluster().nodes().getFirst().api() + ")");
 
     cluster.restart(0, any -> alone(0, false, "the-secret-of-another-cluster"));
 

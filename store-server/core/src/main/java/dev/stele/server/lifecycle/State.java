@@ -139,7 +139,8 @@ public sealed interface State {
       }
       return awaitedFounders().isEmpty()
           ? ""
-          : ". Start all nodes, or correct their addresses in cluster.nodes"
+          : ". Start all nodes, or correct their addresses in cluster.nodes. With etcd's flags,"
+              + " a correction of --initial-cluster needs a new --data-dir"
               + " (docs/operations/troubleshoot.md#a-new-cluster-does-not-form)";
     }
 

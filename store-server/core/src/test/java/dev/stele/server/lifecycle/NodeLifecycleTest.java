@@ -105,7 +105,7 @@ final class NodeLifecycleTest {
 
     survey(GRACE, EMPTY, SILENT);
     assertThat(survey(GRACE, EMPTY, SILENT).obstacle().orElseThrow())
-        .contains("waits for n2 before", "Start all nodes");
+        .contains("waits for n2 before", "Start all nodes", "cluster.nodes", "--initial-cluster");
 
     assertThat(survey(0, ADMITS, SILENT).awaitedFounders()).as("the cluster exists").isEmpty();
   }
