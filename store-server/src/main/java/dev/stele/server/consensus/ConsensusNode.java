@@ -160,7 +160,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     return new VoterMonitor(
         self,
         settings.electionTimeoutMax(),
-        () -> raft.cluster().progress().silentMillis(),
+        () -> raft.cluster().progress(),
         node -> raft.cluster().address(node),
         alarms,
         meters);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
+import dev.stele.server.consensus.ratis.ClusterConfiguration.Progress;
 import dev.stele.server.consensus.readindex.RaftView.Voters;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
@@ -17,11 +18,13 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -38,7 +41,7 @@ final class VoterMonitor {
 
   private final String self;
   private final long timeoutMillis;
-  private final Supplier<Map<String, Long>> silentMillis;
+  private final Supplier<Progress> progress;
   private final Function<String, Optional<NodeAddress>> addresses;
   private final Alarms alarms;
   private final MultiGauge count;
@@ -47,6 +50,9 @@ final class VoterMonitor {
 
   /** When this leader began to watch each voter, by Raft id. */
   private final Map<String, Long> watchedSince = new HashMap<>();
+
+  /** This leader's commit index by the time of each check, as far back as the timeout. */
+  private final NavigableMap<Long, Long> committed = new TreeMap<>();
 
   private long term = -1;
   private long checkedMillis;
@@ -62,19 +68,19 @@ final class VoterMonitor {
 
   /**
    * @param self this node's Raft id
-   * @param silentMillis at the leader, the time since each follower's last response, by Raft id
+   * @param progress of the followers, at the leader
    * @param addresses by node id
    */
   VoterMonitor(
       String self,
       Duration electionTimeout,
-      Supplier<Map<String, Long>> silentMillis,
+      Supplier<Progress> progress,
       Function<String, Optional<NodeAddress>> addresses,
       Alarms alarms,
       MeterRegistry meters) {
     this.self = self;
     this.timeoutMillis = Math.max(MIN_TIMEOUT_MILLIS, 2 * electionTimeout.toMillis());
-    this.silentMillis = silentMillis;
+    this.progress = progress;
     this.addresses = addresses;
     this.alarms = alarms;
     this.count =
@@ -99,32 +105,41 @@ final class VoterMonitor {
       return;
     }
     // A node that has just started, or was paused, has not been able to hear its peers.
-    if (term < 0 || nowMillis - checkedMillis > timeoutMillis / 2) {
+    boolean wasAway = term < 0 || nowMillis - checkedMillis > timeoutMillis / 2;
+    if (wasAway) {
       runningSinceMillis = nowMillis;
-      watchedSince.clear();
     }
-    if (standing.term() != term) {
+    if (wasAway || standing.term() != term) {
       watchedSince.clear();
+      committed.clear();
     }
     term = standing.term();
     checkedMillis = nowMillis;
     publish(
         standing.role() == Role.LEADER
-            ? asLeader(voters, nowMillis)
+            ? asLeader(standing, voters, nowMillis)
             : asFollower(standing, voters, nowMillis));
   }
 
-  private Report asLeader(Voters voters, long nowMillis) {
+  private Report asLeader(Standing standing, Voters voters, long nowMillis) {
     Set<String> all = new HashSet<>(voters.current());
     all.addAll(voters.previous());
-    Map<String, Boolean> isUp = verdicts(all, nowMillis);
+    Progress followers = progress.get();
+    Map<String, Boolean> isUp = verdicts(all, followers.silentMillis(), nowMillis);
     List<String> down =
         isUp.keySet().stream()
             .filter(id -> !isUp.getOrDefault(id, true))
             .map(this::withAddress)
             .toList();
     boolean knowsAll = all.stream().map(RaftIds::node).allMatch(isUp::containsKey);
-    int spare = spare(voters, isUp);
+    long due = dueIndex(standing.commitIndex(), nowMillis);
+    Predicate<String> responds = id -> isUp.getOrDefault(RaftIds.node(id), false);
+    Predicate<String> keepsUp =
+        id -> id.equals(self) || followers.commits().getOrDefault(id, -1L) >= due;
+    int spare = spare(voters, responds.and(keepsUp));
+    // A new leader cannot tell a brief lag from a lasting one.
+    boolean knowsLag =
+        nowMillis - committed.firstKey() >= timeoutMillis || spare == spare(voters, responds);
     if (!down.isEmpty()) {
       alarms.raise(
           Alarm.VOTER_DOWN,
@@ -138,7 +153,22 @@ final class VoterMonitor {
     }
     clearIfOver(nowMillis);
     return new Report(
-        voters.current().size(), isUp, knowsAll ? OptionalInt.of(spare) : OptionalInt.empty());
+        voters.current().size(),
+        isUp,
+        knowsAll && knowsLag ? OptionalInt.of(spare) : OptionalInt.empty());
+  }
+
+  /**
+   * Returns the leader's commit index of one timeout ago. A voter below that index could not keep
+   * writes going, whereas a lag in entries would vary with the load.
+   */
+  private long dueIndex(long commitIndex, long nowMillis) {
+    committed.put(nowMillis, commitIndex);
+    Long dueMillis = committed.floorKey(nowMillis - timeoutMillis);
+    if (dueMillis != null) {
+      committed.headMap(dueMillis).clear();
+    }
+    return committed.firstEntry().getValue();
   }
 
   /** A generated node id, as under etcd's flags, means nothing to an operator. */
@@ -150,9 +180,9 @@ final class VoterMonitor {
    * A new leader counts each follower's silence from its election. So a voter is up only once it
    * has responded since then, and down only after it has been watched for the whole timeout.
    */
-  private Map<String, Boolean> verdicts(Set<String> voters, long nowMillis) {
+  private Map<String, Boolean> verdicts(
+      Set<String> voters, Map<String, Long> silence, long nowMillis) {
     watchedSince.keySet().retainAll(voters);
-    Map<String, Long> silence = silentMillis.get();
     Map<String, Boolean> isUp = new TreeMap<>();
     for (String voter : voters) {
       long watched = nowMillis - watchedSince.computeIfAbsent(voter, _ -> nowMillis);
@@ -168,11 +198,11 @@ final class VoterMonitor {
   }
 
   /** During a change of the voters, a quorum of both the old and the new ones is needed. */
-  private static int spare(Voters voters, Map<String, Boolean> isUp) {
+  private static int spare(Voters voters, Predicate<String> counts) {
     return Stream.of(voters.current(), voters.previous())
         .filter(set -> !set.isEmpty())
         .mapToInt(set -> {
-          long up = set.stream().filter(id -> isUp.getOrDefault(RaftIds.node(id), false)).count();
+          long up = set.stream().filter(counts).count();
           return Math.max(0, (int) up - (set.size() / 2 + 1));
         })
         .min()

@@ -3,6 +3,7 @@ package dev.stele.server.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.consensus.ratis.ClusterConfiguration.Progress;
 import dev.stele.server.consensus.readindex.RaftView.Voters;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
@@ -23,16 +24,19 @@ final class VoterMonitorTest {
   private final SimpleMeterRegistry meters = new SimpleMeterRegistry();
   private final Alarms alarms = new Alarms(Alarms.Listener.NONE);
   private final Map<String, Long> silentMillis = new HashMap<>();
+  private final Map<String, Long> commits = new HashMap<>();
+  private final Map<String, Long> lagEntries = new HashMap<>();
   private final VoterMonitor monitor =
       new VoterMonitor(
           "a",
           Duration.ofSeconds(1),
-          () -> silentMillis,
+          () -> new Progress(commits, silentMillis),
           id -> Optional.of(new NodeAddress(id, id + ":7400", id + ":7401")),
           alarms,
           meters);
   private Voters voters = new Voters(Set.of("a", "b", "c"), Set.of());
   private long term = 1;
+  private long commitIndex = 1_000_000;
   private long nowMillis;
 
   private void elect() {
@@ -43,7 +47,11 @@ final class VoterMonitorTest {
   private void lead(int seconds, String... responding) {
     for (int i = 0; i < seconds; i++) {
       voters.current().forEach(id -> silentMillis.merge(id, 1_000L, Long::sum));
-      List.of(responding).forEach(id -> silentMillis.put(id, 50L));
+      commitIndex += 10_000;
+      for (String id : responding) {
+        silentMillis.put(id, 50L);
+        commits.put(id, commitIndex - lagEntries.getOrDefault(id, 0L));
+      }
       check(Role.LEADER, 0);
     }
   }
@@ -57,7 +65,9 @@ final class VoterMonitorTest {
   private void check(Role role, long contactAgeMillis) {
     nowMillis += 1_000;
     monitor.check(
-        new Standing(role, term, Optional.empty(), true, contactAgeMillis, 1), voters, nowMillis);
+        new Standing(role, term, Optional.empty(), true, contactAgeMillis, commitIndex),
+        voters,
+        nowMillis);
   }
 
   /** The alarm, and each series as the last part of its name or its peer, with its value. */
@@ -93,6 +103,27 @@ final class VoterMonitorTest {
         .contains("Raft port of c (c:7401)", "0 of 3 voters");
     lead(1, "b", "c");
     assertThat(shown()).isEqualTo("1 of 3 [a=1, b=1, c=1]");
+  }
+
+  @Test
+  void aVoterThatIsOverTenSecondsBehindCannotReplaceAnother() {
+    lead(11, "b", "c");
+    for (long seconds : new long[] {3, 10, 0, 11, 30, 12, 9}) {
+      lagEntries.put("c", seconds * 10_000);
+      for (int i = 0; i < 15; i++) {
+        lead(1, "b", "c");
+        assertThat(shown()).isEqualTo((seconds > 10 ? 0 : 1) + " of 3 [a=1, b=1, c=1]");
+      }
+    }
+  }
+
+  @Test
+  void aNewLeaderJudgesALagOnlyAfterTenSeconds() {
+    lagEntries.put("c", 500_000L);
+    lead(10, "b", "c");
+    assertThat(shown()).isEqualTo("? of 3 [a=1, b=1, c=1]");
+    lead(1, "b", "c");
+    assertThat(shown()).isEqualTo("0 of 3 [a=1, b=1, c=1]");
   }
 
   @Test
