@@ -66,8 +66,8 @@ node:
   id: n0
 
   # The data directory, which a node needs to start. It must be on a local disk, and each node needs
-  # its own. A relative path starts at the configuration file's directory; a variable or --set needs
-  # an absolute path.
+  # its own. Use an absolute path. A relative one is accepted only in the configuration file, and
+  # only if it leads from that file's directory to existing data.
   # STELE_NODE_DATA_DIR: a directory path
   data-dir: ""
 

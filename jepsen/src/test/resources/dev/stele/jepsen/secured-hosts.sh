@@ -68,7 +68,7 @@ start_host() {
   copy_certificates "$host"
   sed -e "/^\(node\|tls\):/s/n0/$host/g" -e "/^\(api\|raft\):/s/10\.0\.0\.1/${address[$host]}/" "$folder/server.yaml" \
     >"$folder/$host/server.yaml"
-  (cd "$folder/$host" && at "$host" "$launcher" server --config server.yaml >out 2>log &)
+  (cd "$folder/$host" && at "$host" "$launcher" server --config server.yaml --set "node.data-dir=$PWD/data" >out 2>log &)
 }
 
 is_ready() { at "$1" curl -fs "http://127.0.0.1:7402/readyz"; }
@@ -103,7 +103,7 @@ refused FORBIDDEN "$launcher" cluster remove n2 "${as_bob[@]}"
 refused FORBIDDEN "$launcher" auth grant admin spiffe://prod/client/bob "${as_bob[@]}"
 refused "TLS only" "$launcher" get desired/prod/web --endpoints "$endpoints"
 sed -e 's/n0\.crt/bob.crt/' -e 's/n0\.key/bob.key/' "$folder/server.yaml" >posing.yaml
-refused "spiffe://prod/client/bob" "$launcher" server --config posing.yaml
+refused "spiffe://prod/client/bob" "$launcher" server --config posing.yaml --set "node.data-dir=$PWD/data"
 refused FORBIDDEN "$launcher" auth grant admin spiffe://prod/client/bob --as-node posing.yaml
 
 say "all certificates change under load, those of the authority too"

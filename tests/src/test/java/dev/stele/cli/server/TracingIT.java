@@ -33,7 +33,7 @@ final class TracingIT {
     String config =
         """
         cluster: {nodes: [{id: n0, api: "%1$s", raft: "%2$s"}]}
-        node: {data-dir: data}
+        node: {data-dir: '%6$s'}
         api: {listen: "%1$s"}
         raft: {listen: "%2$s", min-free-space: 0B}
         http: {listen: "%3$s"}
@@ -41,7 +41,8 @@ final class TracingIT {
         storage: {reserve: 0B}
         trace: {endpoint: "%5$s"}
         """
-            .formatted(at.get(0), at.get(1), at.get(2), at.get(3), endpoint);
+            .formatted(
+                at.get(0), at.get(1), at.get(2), at.get(3), endpoint, directory.resolve("data"));
     Files.writeString(directory.resolve("node.yaml"), config);
     server =
         new ProcessBuilder(

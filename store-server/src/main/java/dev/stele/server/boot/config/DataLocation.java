@@ -42,7 +42,12 @@ public record DataLocation(Path directory, Optional<ConfigProblem> problem) {
     }
     Path beside = working.resolve(file.get()).resolveSibling(given);
     if (!mayHaveData(former) || isSame(former, beside)) {
-      return new DataLocation(beside, Optional.empty());
+      // The data may be beside another link to the file, or in an earlier working directory.
+      String advice =
+          "\"%s\" starts at the file's directory, and means %s, which has no data. If this node has run before, write the absolute path of its data; releases before 2.0 started the path at the working directory. For a new node, write \"data-dir: %2$s\""
+              .formatted(given, beside.normalize());
+      return new DataLocation(
+          beside, mayHaveData(beside) ? Optional.empty() : Optional.of(problem(advice)));
     }
     // Data beside the file does not settle the question, because that data may be the older copy.
     String advice =

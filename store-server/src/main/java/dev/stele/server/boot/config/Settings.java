@@ -157,8 +157,8 @@ public final class Settings {
           DIRECTORY,
           DataLocation.UNSET,
           "The data directory, which a node needs to start. It must be on a local disk, and each"
-              + " node needs its own. A relative path starts at the configuration file's directory;"
-              + " a variable or --set needs an absolute path.");
+              + " node needs its own. Use an absolute path. A relative one is accepted only in the"
+              + " configuration file, and only if it leads from that file's directory to existing data.");
 
   static final Setting<Duration> NODE_STOP_TIMEOUT =
       new Setting<>(

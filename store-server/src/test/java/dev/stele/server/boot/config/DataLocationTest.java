@@ -35,17 +35,27 @@ final class DataLocationTest {
 
   @Test
   void aRelativePathInAFileStartsAtTheFile() throws IOException {
-    LoadedConfig loaded = ConfigLoader.load(file("node: {data-dir: store}")).requireData();
-    assertThat(loaded.config().node().dataDir()).isEqualTo(etc.resolve("store"));
-    assertThat(loaded.print()).contains("node.data-dir = " + etc.resolve("store"));
+    Path data = withData(etc);
+    LoadedConfig loaded = ConfigLoader.load(file("node: {data-dir: data}")).requireData();
+    assertThat(loaded.config().node().dataDir()).isEqualTo(data);
+    assertThat(loaded.print()).contains("node.data-dir = " + data);
     assertThat(loaded.warnings()).isEmpty();
+  }
+
+  /**
+   * The data may be beside the target of a link to the file, or in an earlier working directory.
+   */
+  @Test
+  void aRelativePathNeverStartsAnEmptyNode() throws IOException {
+    Files.createDirectory(etc.resolve("empty"));
+    for (String name : List.of("empty", "missing")) {
+      assertThatThrownBy(ConfigLoader.load(file("node: {data-dir: " + name + "}"))::requireData)
+          .hasMessageContainingAll("has no data", "\"data-dir: " + etc.resolve(name) + "\"");
+    }
   }
 
   @Test
   void dataAtTheFormerLocationIsNeverLeftBehind() throws IOException {
-    Files.createDirectory(working.resolve("empty"));
-    assertThat(inFile("empty", working).problem()).isEmpty();
-
     Path former = withData(working);
     String fix = "\"data-dir: " + former + "\"";
     assertThat(inFile("./data", working).problem().orElseThrow().message()).contains(fix);
