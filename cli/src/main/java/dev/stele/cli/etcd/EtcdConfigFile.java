@@ -106,7 +106,7 @@ final class EtcdConfigFile {
 
   private void put(String flag, Node value) {
     String text = text(flag, value);
-    if (!text.isEmpty()) {
+    if (!text.isEmpty() || flag.equals("initial-cluster")) {
       flags.put(flag, text);
     }
   }

@@ -242,6 +242,11 @@ final class EtcdFlags {
     return get(flag).orElse(byDefault);
   }
 
+  /** Whether the flag is stated with an empty value. An empty variable states nothing. */
+  boolean isEmpty(String flag) {
+    return "".equals(values.get(flag));
+  }
+
   boolean isOn(String flag) {
     return switch (values.getOrDefault(flag, "false").toLowerCase(Locale.ROOT)) {
       case "true", "t", "1" -> true;

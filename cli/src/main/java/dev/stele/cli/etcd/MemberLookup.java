@@ -117,6 +117,11 @@ final class MemberLookup {
   }
 
   EtcdMember member() throws IOException, InterruptedException {
+    if (flags.isEmpty("initial-cluster")) {
+      // As in etcd. With a template's missing value, each member would form its own cluster.
+      throw EtcdFlags.invalid(
+          "initial-cluster", "is empty: list all members, or remove the flag for a single member");
+    }
     Verdict verdict =
         flags.choice("initial-cluster-state", "new", "existing").equals("existing")
             ? join()

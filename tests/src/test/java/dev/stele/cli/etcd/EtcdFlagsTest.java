@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.stele.cli.Cli;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Terminal;
+import dev.stele.server.boot.DataDirectory;
 import dev.stele.server.boot.config.EffectiveSettings;
 import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.boot.config.StoreConfig;
@@ -136,6 +137,7 @@ final class EtcdFlagsTest {
           --listen-peer-urls=http://127.0.0.1:0 --initial-cluster=a=http://a:1,b=http://b:1 | other than 0
           --listen-peer-urls=http://0.0.0.0:2380 | STELE_CLUSTER_SECRET
           --initial-cluster=other=http://localhost:2380 | must have default=http://localhost:2380
+          --initial-cluster= | --initial-cluster is empty
           --initial-cluster-state=old | must be one of
           --watch-progress-notify-interval=5 | must be a duration
           --host-whitelist=example.test | --host-whitelist is not supported
@@ -154,6 +156,18 @@ final class EtcdFlagsTest {
         .isInstanceOf(CliException.class)
         .hasMessageContaining(message);
     assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
+  void anEmptyMemberListIsRefusedInAFileButNotInAVariableOrWithData() throws Exception {
+    Files.writeString(directory.resolve("etcd.yaml"), "initial-cluster: ''");
+    assertThatThrownBy(() -> load("--config-file=etcd.yaml", Map.of()))
+        .hasMessageContaining("--initial-cluster is empty");
+
+    StoreConfig first = load("--name=a", Map.of("ETCD_INITIAL_CLUSTER", "")).config();
+    DataDirectory.open(first.node().dataDir(), "etcd", first.node().id()).close();
+    assertThat(load("--name=a --initial-cluster=", Map.of()).config().node())
+        .isEqualTo(first.node());
   }
 
   @Test
