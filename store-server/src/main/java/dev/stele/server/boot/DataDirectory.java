@@ -7,6 +7,7 @@ import dev.stele.server.boot.FaultPolicies.ProcessFaults;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.common.LockFile;
 import dev.stele.server.common.Marker;
+import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Damage;
 import dev.stele.tls.internal.FileNames;
@@ -340,7 +341,9 @@ public final class DataDirectory implements AutoCloseable {
           "%s belongs to a %s, but relay.upstreams is %s. Correct relay.upstreams, or choose another node.data-dir."
               .formatted(root, isRelay ? "relay" : "node", isRelay ? "empty" : "set"));
     }
-    if (!marker.cluster().equals(cluster)) {
+    boolean isRenamed = !marker.cluster().equals(cluster);
+    if (isRenamed
+        && (marker.belonging() != Belonging.UNDECIDED || !SetAside.list(root).isEmpty())) {
       throw new DataDirectoryException(
           root
               + " belongs to cluster \""
@@ -366,7 +369,20 @@ public final class DataDirectory implements AutoCloseable {
         part.check(root, marker);
       }
     }
-    return marker;
+    return isRenamed ? renamed(root, marker, cluster) : marker;
+  }
+
+  /**
+   * Gives an undecided node another cluster name. Such a node has never voted, but Ratis has
+   * created an empty group for the former name. A start after a crash at any step succeeds.
+   */
+  private static DataMarker renamed(Path root, DataMarker marker, String cluster)
+      throws IOException {
+    marker.unusedIn(marker.cluster()).write(root);
+    RaftDirectory.leaveOthers(DataParts.RAFT.in(root), RaftDirectory.groupId(cluster));
+    DataMarker renamed = marker.unusedIn(cluster);
+    renamed.write(root);
+    return renamed;
   }
 
   /**

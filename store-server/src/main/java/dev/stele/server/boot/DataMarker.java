@@ -69,6 +69,12 @@ record DataMarker(
         format, cluster, node, dataId, created, true, now, belonging, incarnation);
   }
 
+  /** A copy for the cluster {@code name}, which accepts a directory without Raft's files. */
+  DataMarker unusedIn(String name) {
+    return new DataMarker(
+        format, name, node, dataId, created, false, version, belonging, incarnation);
+  }
+
   DataMarker with(Belonging now) {
     return new DataMarker(format, cluster, node, dataId, created, used, version, now, incarnation);
   }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.stele.server.common.Marker;
 import dev.stele.server.common.RejoinRequest;
 import dev.stele.server.consensus.Founders;
+import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.lifecycle.Belonging;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -99,8 +100,26 @@ final class DataDirectoryTest {
   }
 
   @Test
+  void aNodeThatHasJoinedNoClusterTakesACorrectedName() throws IOException {
+    run(data, "n0");
+    Path staleGroup =
+        Files.move(
+            data.resolve("raft/group"), data.resolve("raft/" + RaftDirectory.groupId("stele")));
+    assertThatThrownBy(() -> DataDirectory.open(data, "other", "n1"))
+        .hasMessageContaining("belongs to node");
+
+    DataDirectory.open(data, "other", "n0").close();
+
+    assertThat(staleGroup).doesNotExist();
+    assertThat(DataMarker.read(data).orElseThrow().cluster()).isEqualTo("other");
+    DataDirectory.open(data, "other", "n0").close();
+  }
+
+  @Test
   void anotherClustersDataAreRefused() {
-    open().close();
+    try (DataDirectory founder = open()) {
+      founder.save(Belonging.FOUNDER, false);
+    }
     assertThatThrownBy(() -> DataDirectory.open(data, "other", "n0"))
         .isInstanceOf(DataDirectoryException.class)
         .hasMessageContaining("belongs to cluster \"stele\", but cluster.name is \"other\"");

@@ -103,7 +103,7 @@ public final class RaftDirectory {
    * Removes the data of all groups but {@code group} from a node that was never added to a cluster:
    * it has not voted in any of them.
    */
-  static void leaveOthers(Path raft, String group) throws IOException {
+  public static void leaveOthers(Path raft, String group) throws IOException {
     if (!DurableFiles.exists(raft)) {
       return;
     }
