@@ -68,7 +68,6 @@ final class NodeRules {
             "LOG_DAMAGED",
             "FOREIGN_PEER",
             "COPIED_NODE",
-            "REJOINING",
             "SET_ASIDE",
             "CERTIFICATE",
             "SECRET",
@@ -76,6 +75,12 @@ final class NodeRules {
             "FEATURE_LEVEL",
             "ANONYMOUS_ACCESS" ->
             found.at(node, Problem.valueOf(alarm.getName()), alarm.getDetail());
+        case "REJOINING" -> {
+          // A founder that a peer refuses has this alarm too, and ClusterRules reports the refusal.
+          if (!node.awaitsFounders()) {
+            found.at(node, Problem.REJOINING, alarm.getDetail());
+          }
+        }
         case "VOTER_DOWN" -> {
           // ClusterRules reports the cause: a node that is down, a cut link, or no leader.
         }

@@ -304,6 +304,12 @@ final class DoctorTest {
     assertThat(rules()).containsExactly("awaiting-founders[n2]", "node-down[n2]");
     assertThat(findings().toString()).doesNotContain("quorum", "disaster");
 
+    nodes.get(1).getStatusBuilder().addAlarmsBuilder().setName("REJOINING");
+    assertThat(rules())
+        .as("a founder that a peer refuses has lost no data")
+        .containsExactly("awaiting-founders[n2]", "node-down[n2]");
+    nodes.get(1).getStatusBuilder().clearAlarms();
+
     nodes.get(0).clearAwaitedFounders().getStatusBuilder().setTerm(1);
     assertThat(rules())
         .as("n1 has lost its data, and cannot reach the cluster")
