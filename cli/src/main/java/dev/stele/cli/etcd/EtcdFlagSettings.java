@@ -38,6 +38,7 @@ final class EtcdFlagSettings {
   private static final String DEFAULT_CLIENT_URL = "http://localhost:2379";
   private static final String SECRET = "STELE_CLUSTER_SECRET";
   private static final String COMPACTION_INTERVAL = "STELE_COMPACTION_INTERVAL";
+  private static final String DATA_DIR = "STELE_NODE_DATA_DIR";
   private static final long HOUR_MILLIS = 3_600_000;
 
   private final EtcdFlags flags;
@@ -65,6 +66,7 @@ final class EtcdFlagSettings {
     this.directory = terminal.directory();
     this.explicit = terminal.environment();
     this.environment = new HashMap<>(explicit);
+    checkDataVariable();
     PeerUrls peerUrls = PeerUrls.of(flags, memberDirectory());
     this.peerUrl = peerUrls.advertised();
     this.peerListener = peerUrls.listen();
@@ -164,7 +166,7 @@ final class EtcdFlagSettings {
     }
     all.addAll(member.settings());
     List<String> ignored = overridden(all);
-    // No warning for this one: the container image always sets its variable.
+    // The flag overrides its variable without a warning, because the container image sets that.
     all.add("node.data-dir=" + EtcdMember.dataDirectory(memberDirectory()));
     LoadedConfig loaded =
         ConfigLoader.load(ConfigSources.none().withEnvironment(variables).withOverrides(all));
@@ -208,6 +210,25 @@ final class EtcdFlagSettings {
       }
     }
     return warnings;
+  }
+
+  /** The variable never counts, because a member that has run must keep its directory. */
+  private void checkDataVariable() {
+    if (explicit.getOrDefault(DATA_DIR, "").isEmpty() || flags.get("data-dir").isPresent()) {
+      return;
+    }
+    if (Files.notExists(memberDirectory())) {
+      throw EtcdFlags.invalid(
+          "data-dir",
+          "is not set, and "
+              + DATA_DIR
+              + " does not replace it: set the flag, or unset the variable");
+    }
+    notes.add(
+        DATA_DIR
+            + " is ignored, because this member's data is in "
+            + memberDirectory()
+            + ": set --data-dir instead");
   }
 
   private boolean hasSecret() {

@@ -171,6 +171,21 @@ final class EtcdFlagsTest {
   }
 
   @Test
+  void stelesDataDirectoryVariableIsRefusedInPlaceOfTheFlagButMovesNoMember() throws Exception {
+    Map<String, String> variable = Map.of("STELE_NODE_DATA_DIR", directory.resolve("v").toString());
+    assertThatThrownBy(() -> load("--name=a", variable))
+        .hasMessageContainingAll("--data-dir", "STELE_NODE_DATA_DIR");
+    assertThat(directory).isEmptyDirectory();
+    assertThat(load("--data-dir=flag", variable).warnings()).isEmpty();
+
+    Path data = load("--name=a", Map.of()).config().node().dataDir();
+    LoadedConfig restarted = load("--name=a", variable);
+    assertThat(restarted.config().node().dataDir()).isEqualTo(data);
+    assertThat(restarted.warnings())
+        .anyMatch(it -> it.startsWith("STELE_NODE_DATA_DIR is ignored"));
+  }
+
+  @Test
   void aConfigurationFileReplacesTheFlags() throws Exception {
     Files.writeString(
         directory.resolve("etcd.yaml"),
