@@ -43,7 +43,10 @@ public final class Doctor {
   /** The node with the most recent view of the membership and the store. */
   public static Inspection newest(Collection<Inspection> inspections) {
     return Collections.max(
-        inspections, Comparator.comparingLong(node -> node.status().getApplied()));
+        inspections,
+        Comparator.<Inspection>comparingLong(node -> node.status().getApplied())
+            // After a restart before its first flush, a node with data has applied nothing either.
+            .thenComparing(node -> !node.hasLostItsData()));
   }
 
   /** Whether an election or a short pause can cause the finding. */

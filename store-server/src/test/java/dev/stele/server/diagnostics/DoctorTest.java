@@ -294,6 +294,16 @@ final class DoctorTest {
   }
 
   @Test
+  void theVotersAreThoseOfASurvivorThatHasAppliedNothingYet() {
+    nodes.get(2).getStatusBuilder().setTerm(1);
+    for (int node = 0; node < 2; node++) {
+      loseData(node);
+      nodes.get(node).clearNodes();
+    }
+    assertThat(findings().get(0).toString()).contains("The quorum is lost", "1 of 3 voters");
+  }
+
+  @Test
   void foundersThatWaitAreNoLostQuorum() {
     nodes.remove(2);
     for (int node = 0; node < 2; node++) {
