@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -43,6 +44,7 @@ final class VoterMonitor {
   private final long timeoutMillis;
   private final Supplier<Progress> progress;
   private final Function<String, Optional<NodeAddress>> addresses;
+  private final BooleanSupplier usesRaft;
   private final Alarms alarms;
   private final MultiGauge count;
   private final MultiGauge up;
@@ -70,18 +72,21 @@ final class VoterMonitor {
    * @param self this node's Raft id
    * @param progress of the followers, at the leader
    * @param addresses by node id
+   * @param usesRaft false while this node refuses Raft connections, and so cannot hear a leader
    */
   VoterMonitor(
       String self,
       Duration electionTimeout,
       Supplier<Progress> progress,
       Function<String, Optional<NodeAddress>> addresses,
+      BooleanSupplier usesRaft,
       Alarms alarms,
       MeterRegistry meters) {
     this.self = self;
     this.timeoutMillis = Math.max(MIN_TIMEOUT_MILLIS, 2 * electionTimeout.toMillis());
     this.progress = progress;
     this.addresses = addresses;
+    this.usesRaft = usesRaft;
     this.alarms = alarms;
     this.count =
         MultiGauge.builder("stele.voters")
@@ -212,7 +217,9 @@ final class VoterMonitor {
   private Report asFollower(Standing standing, Voters voters, long nowMillis) {
     int size = voters.current().size();
     long leaderless = Math.min(standing.contactAgeMillis(), nowMillis - runningSinceMillis);
-    if (leaderless < timeoutMillis || !voters.current().contains(self)) {
+    if (leaderless < timeoutMillis
+        || !voters.current().contains(self)
+        || !usesRaft.getAsBoolean()) {
       clearIfOver(nowMillis);
       return new Report(size, Map.of(), OptionalInt.empty());
     }

@@ -26,12 +26,14 @@ final class VoterMonitorTest {
   private final Map<String, Long> silentMillis = new HashMap<>();
   private final Map<String, Long> commits = new HashMap<>();
   private final Map<String, Long> lagEntries = new HashMap<>();
+  private boolean usesRaft = true;
   private final VoterMonitor monitor =
       new VoterMonitor(
           "a",
           Duration.ofSeconds(1),
           () -> new Progress(commits, silentMillis),
           id -> Optional.of(new NodeAddress(id, id + ":7400", id + ":7401")),
+          () -> usesRaft,
           alarms,
           meters);
   private Voters voters = new Voters(Set.of("a", "b", "c"), Set.of());
@@ -164,6 +166,14 @@ final class VoterMonitorTest {
     follow(1, Long.MAX_VALUE);
     assertThat(shown()).isEqualTo("0 of 3 [] alarm");
     follow(1, 0);
+    assertThat(shown()).isEqualTo("? of 3 []");
+  }
+
+  @Test
+  void aQuarantinedVoterSaysNothingAboutTheLeader() {
+    follow(11, Long.MAX_VALUE);
+    usesRaft = false;
+    follow(1, Long.MAX_VALUE);
     assertThat(shown()).isEqualTo("? of 3 []");
   }
 
