@@ -152,23 +152,18 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     this.health = new HealthMonitor(settings.selfId(), raft, this::copying, host.alarms(), faults);
     this.versions = new PeerVersions(settings.selfId(), channels::memberStatus, faults, ticker);
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);
-    this.voters =
-        voterMonitor(identity.raftId(), settings, host.lifecycle(), host.alarms(), meters);
+    this.voters = voterMonitor(identity.raftId(), settings, host, meters);
   }
 
   private VoterMonitor voterMonitor(
-      String self,
-      ConsensusSettings settings,
-      Lifecycle lifecycle,
-      Alarms alarms,
-      MeterRegistry meters) {
+      String self, ConsensusSettings settings, Host host, MeterRegistry meters) {
     return new VoterMonitor(
         self,
         settings.electionTimeoutMax(),
         () -> raft.cluster().progress(),
         node -> raft.cluster().address(node),
-        () -> lifecycle.state().usesRaft(),
-        alarms,
+        () -> host.lifecycle().state().usesRaft(),
+        host.alarms(),
         meters);
   }
 
