@@ -149,8 +149,11 @@ final class Inquiry implements Witness {
     }
     firstNanos = firstNanos == null ? now : firstNanos;
     boolean isInDoubt = known.isInDoubt(own) || !endedNanos.keySet().containsAll(peers);
+    // Until there is a leader, a peer that starts a little later may have a better log.
     boolean isEager =
-        isInDoubt && (now - firstNanos < EAGER_FOR.toNanos() || known.givesOthersTime(own));
+        now - firstNanos < EAGER_FOR.toNanos()
+            ? isInDoubt || raft.view().leader().isEmpty()
+            : isInDoubt && known.givesOthersTime(own);
     boolean isDue = now - lastNanos >= EVERY.toNanos() && (isObsolete || isInDoubt || !follows());
     if (isEager || isDue) {
       lastNanos = now;

@@ -39,16 +39,24 @@ public record Evidence(
    */
   public static final long MISSED_MILLIS = 2_000;
 
+  /** A voter with a better log has precedence for this long after its first answer. */
+  public static final long PRECEDENCE_MILLIS = 3_000;
+
   /**
    * A peer's latest testimony.
    *
    * @param committed the last entry that it has called committed, unless it has since lost that
    * @param missedMillis for how long it has found nobody at this node's address
    * @param withheldMillis for how long it has responded without answering
+   * @param shownMillis for how long in all it has shown its log
    */
   public record Heard(
-      Testimony testimony, LogPosition committed, long missedMillis, long withheldMillis) {
-    private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0, 0);
+      Testimony testimony,
+      LogPosition committed,
+      long missedMillis,
+      long withheldMillis,
+      long shownMillis) {
+    private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0, 0, 0);
 
     private boolean findsNobody() {
       return testimony.found() == Found.NOBODY;
@@ -62,13 +70,15 @@ public record Evidence(
       boolean missesAgain = next.found() == Found.NOBODY && findsNobody();
       boolean withholdsAgain =
           next.found() == Found.WITHHELD && testimony.found() == Found.WITHHELD;
+      boolean showsAgain = next.last().isPresent() && testimony.last().isPresent();
       // One pause of this process must not suffice.
       long missed = missedMillis + Math.min(elapsedMillis, UNREACHABLE_MILLIS / 2);
       return new Heard(
           next,
           isKept ? later(committed, stated) : stated,
           missesAgain ? Math.min(missed, UNREACHABLE_MILLIS) : 0,
-          withholdsAgain ? Math.min(withheldMillis + elapsedMillis, WITHHELD_MILLIS) : 0);
+          withholdsAgain ? Math.min(withheldMillis + elapsedMillis, WITHHELD_MILLIS) : 0,
+          Math.min(shownMillis + (showsAgain ? elapsedMillis : 0), PRECEDENCE_MILLIS));
     }
   }
 
@@ -183,6 +193,17 @@ public record Evidence(
     return isReverted(own) && !own.otherVoters().map(this::testimony).allMatch(isNotAhead)
         ? Optional.of("this node lacks entries that it has acknowledged")
         : Optional.empty();
+  }
+
+  /**
+   * A voter whose log is better than {@code candidate}, and that should be elected first. A peer
+   * that has restarted no longer knows what is committed, so only its log hints at a revert.
+   */
+  public Optional<String> preferredVoter(Own own, LogPosition candidate) {
+    return own.otherVoters()
+        .filter(id -> heard.getOrDefault(id, Heard.NOTHING).shownMillis() < PRECEDENCE_MILLIS)
+        .filter(id -> testimony(id).last().filter(last -> !reaches(candidate, last)).isPresent())
+        .findFirst();
   }
 
   /** Of two voters, neither can be elected without the other, which then has to take any leader. */

@@ -71,6 +71,24 @@ final class EvidenceTest {
   }
 
   @Test
+  void aRespondingVoterWithABetterLogHasPrecedenceOnlyOnceAndBriefly() {
+    Testimony restarted = knows(8, NONE, NONE);
+    Evidence known =
+        ASKED.answered(OWN, "b", Testimony.SILENCE, 0).answered(OWN, "b", restarted, 60_000);
+    assertThat(known.preferredVoter(OWN, at(7))).contains("b");
+    assertThat(known.preferredVoter(OWN, at(8))).isEmpty();
+    assertThat(known.preferredVoter(own(List.of("a", "c"), 5), at(7))).as("a learner").isEmpty();
+    assertThat(known.answered(OWN, "b", Testimony.SILENCE, 0).preferredVoter(OWN, at(7))).isEmpty();
+
+    known = known.answered(OWN, "b", restarted, Evidence.PRECEDENCE_MILLIS - 1);
+    assertThat(known.preferredVoter(OWN, at(7))).contains("b");
+    known = known.answered(OWN, "b", restarted, 1);
+    assertThat(known.preferredVoter(OWN, at(7))).isEmpty();
+    known = known.answered(OWN, "b", Testimony.SILENCE, 0).answered(OWN, "b", restarted, 0);
+    assertThat(known.preferredVoter(OWN, at(7))).isEmpty();
+  }
+
+  @Test
   void staleEntriesUpToTheAcknowledgedIndexDoNotHideARevert() {
     LogPosition commit = new LogPosition(3, 4);
     Testimony lagging =

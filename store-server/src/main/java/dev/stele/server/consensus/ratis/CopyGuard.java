@@ -48,7 +48,12 @@ record CopyGuard(
           vote.hasCandidateLastEntry()
               ? new LogPosition(last.getTerm(), last.getIndex())
               : LogPosition.NONE;
-      Optional<String> objection = evidence.get().objectionToVote(evidence.own(), candidate);
+      Evidence known = evidence.get();
+      Evidence.Own own = evidence.own();
+      Optional<String> objection =
+          known
+              .objectionToVote(own, candidate)
+              .or(() -> known.preferredVoter(own, candidate).map(id -> id + " has a better log"));
       if (objection.isPresent()) {
         throw new IOException(objection.get());
       }

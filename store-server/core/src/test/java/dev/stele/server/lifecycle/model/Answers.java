@@ -26,6 +26,9 @@ final class Answers {
   /** By member: how many times in a row it has responded without an answer. */
   final int[] withheld;
 
+  /** By member: how many questions it has answered. */
+  final int[] count;
+
   /** By member: the index of its configuration, if that is committed and has several voters. */
   final int[] sharedSince;
 
@@ -42,6 +45,7 @@ final class Answers {
     hasAnswered = new boolean[members];
     logs = new Log[members];
     misses = new int[members];
+    count = new int[members];
     withheld = new int[members];
     sharedSince = new int[members];
   }

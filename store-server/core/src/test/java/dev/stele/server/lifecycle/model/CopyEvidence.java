@@ -179,9 +179,14 @@ record CopyEvidence(CopyWorld world) {
     if (has(CopyMutant.NODE_VOTES_BEFORE_IT_ASKS)) {
       known = known.asked();
     }
-    return has(CopyMutant.LAGGING_NODE_VOTES)
-        ? known.hasAsked()
-        : known.objectionToVote(own(voter), position(candidate.log)).isEmpty();
+    if (has(CopyMutant.LAGGING_NODE_VOTES)) {
+      return known.hasAsked();
+    }
+    Evidence.Own own = own(voter);
+    LogPosition last = position(candidate.log);
+    return known.objectionToVote(own, last).isEmpty()
+        && (known.preferredVoter(own, last).isEmpty()
+            || has(CopyMutant.BETTER_LOG_HAS_NO_PRECEDENCE));
   }
 
   boolean admitsAppend(Machine follower, Machine leader) {

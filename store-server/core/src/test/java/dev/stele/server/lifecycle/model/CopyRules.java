@@ -88,6 +88,7 @@ final class CopyRules {
     if (peer == null) {
       return;
     }
+    answers.count[member]++;
     if (!Log.contains(peer.log, answers.committed[member])) {
       answers.committed[member] = null;
     }
@@ -198,7 +199,16 @@ final class CopyRules {
                     && CopyWorld.isUpToDate(candidate.log, voter.answers.logs[member]));
     return !voter.answers.areComplete
         || wasToldOfWriteMissingAt(voter, candidate)
+        || (voter != candidate && hasJustSeenBetterLog(voter, candidate))
         || ((knowsItForgot || hasLostTerm(voter)) && !hasSeenAllLogs);
+  }
+
+  /** Whether another voter has not had the time to be elected with its better log. */
+  private boolean hasJustSeenBetterLog(Machine voter, Machine candidate) {
+    Answers answers = voter.answers;
+    return IntStream.range(0, world.size)
+        .filter(member -> voter.countsVoteOf(member) && answers.count[member] <= 2)
+        .anyMatch(member -> !CopyWorld.isUpToDate(candidate.log, answers.logs[member]));
   }
 
   private boolean wasToldOfWriteMissingAt(Machine machine, Machine leader) {

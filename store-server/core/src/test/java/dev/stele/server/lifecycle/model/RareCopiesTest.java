@@ -65,6 +65,26 @@ final class RareCopiesTest {
   }
 
   @Test
+  void twoRevertedNodesLeaveTheElectionToAPeerThatHasForgottenItsCommitIndex() {
+    onlyTheMutantViolates(
+        CopyMutant.BETTER_LOG_HAS_NO_PRECEDENCE,
+        "a leader lacks an acknowledged write",
+        3,
+        3,
+        run -> {
+          run.step(Kind.WRITE, 0);
+          run.repeat(2, Kind.REPLICATE, 0, 1, 2);
+          run.step(Kind.CRASH, 2);
+          run.step(Kind.START, 2);
+          run.copy(Kind.REVERT, 0, 1);
+          run.copy(Kind.REVERT, 1, 1);
+          run.step(Kind.ASK, 0, 1, 2);
+          run.step(Kind.ASK, 1, 0, 2);
+          run.step(Kind.ELECT, 0, 1, 2);
+        });
+  }
+
+  @Test
   void aCloneIsNotElectedMerelyBecauseOnePeerHasMissedItsAddition() {
     onlyTheMutantViolates(
         CopyMutant.UNCHECKED_ADDRESS_COUNTS_AS_REACHED,
