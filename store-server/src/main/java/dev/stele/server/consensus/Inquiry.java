@@ -276,7 +276,10 @@ final class Inquiry implements Witness {
         && peer.log().last().index() < cluster.members().index()) {
       return Found.UNCHECKED;
     }
-    return callBack.responded() ? Found.TWIN : Found.NOBODY;
+    if (callBack.responded()) {
+      return Found.TWIN;
+    }
+    return isElsewhere && cluster.hasMoved() ? Found.VACATED : Found.NOBODY;
   }
 
   /** A clone has its original's settings, and often its host name. */

@@ -58,8 +58,12 @@ public record Evidence(
       long shownMillis) {
     private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0, 0, 0);
 
+    private static boolean isNobody(Testimony testimony) {
+      return testimony.found() == Found.NOBODY || testimony.found() == Found.VACATED;
+    }
+
     private boolean findsNobody() {
-      return testimony.found() == Found.NOBODY;
+      return isNobody(testimony);
     }
 
     private Heard then(Testimony next, long elapsedMillis) {
@@ -67,7 +71,7 @@ public record Evidence(
       boolean isKept = next.last().map(last -> reaches(last, committed)).orElse(true);
       // An only voter may be a reverted first member, whose entries no other voter has.
       LogPosition stated = next.voters() == 1 ? LogPosition.NONE : next.committed();
-      boolean missesAgain = next.found() == Found.NOBODY && findsNobody();
+      boolean missesAgain = isNobody(next) && findsNobody();
       boolean withholdsAgain =
           next.found() == Found.WITHHELD && testimony.found() == Found.WITHHELD;
       boolean showsAgain = next.last().isPresent() && testimony.last().isPresent();
@@ -220,7 +224,9 @@ public record Evidence(
    */
   private boolean hasWaited(Own own) {
     if (heard.values().stream().anyMatch(Heard::findsNobody)) {
-      return !givesOthersTime(own);
+      // A process that has moved knows that no firewall explains the silence.
+      return !givesOthersTime(own)
+          && heard.values().stream().noneMatch(it -> it.testimony().found() == Found.VACATED);
     }
     // A peer that cannot check the address may need this node as its leader.
     return heard.values().stream()

@@ -33,6 +33,8 @@ public record Testimony(
     /** Another process that takes part in Raft with the same id. */
     TWIN,
     NOBODY,
+    /** Nobody, at an address that this process has left without the cluster's consent. */
+    VACATED,
     /** The peer cannot check: it is restarting, or has missed this node's addition or move. */
     UNCHECKED,
     /** The peer responds on its Raft port, and so may vote, but did not answer the question. */

@@ -127,6 +127,16 @@ final class EvidenceTest {
   }
 
   @Test
+  void aProcessThatHasLeftItsAddressCampaignsOnlyOnceAPeerReachesIt() {
+    Evidence known = ASKED;
+    for (int round = 0; round < 10; round++) {
+      known = known.answered(OWN, "b", finds(Found.VACATED, 0), 2_000);
+      assertThat(known.mayCampaign(OWN)).isFalse();
+    }
+    assertThat(known.answered(OWN, "c", finds(Found.SELF, 0), 0).mayCampaign(OWN)).isTrue();
+  }
+
+  @Test
   void aPeerThatRespondsWithoutAnsweringDelaysTheCampaignOnlyBriefly() {
     Evidence known =
         ASKED
