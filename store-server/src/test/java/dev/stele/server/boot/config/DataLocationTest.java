@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -80,6 +81,7 @@ final class DataLocationTest {
     }
   }
 
+  @Tag("integration")
   @Test
   void noNodeStartsWithoutADataDirectory() throws IOException {
     String missing = "node.data-dir: must be set";
