@@ -74,6 +74,7 @@ final class Inquiry implements Witness {
   private @Nullable Long firstNanos;
   private long lastNanos;
   private @Nullable GaveWay gaveWay;
+  private boolean wasReached;
   private boolean hasExplained;
   private volatile @Nullable Copy copy;
 
@@ -147,6 +148,7 @@ final class Inquiry implements Witness {
     if (!isObsolete) {
       known.damage(own).map(Event.DamageFound::new).ifPresent(parts.lifecycle()::report);
     }
+    wasReached |= known.isReached();
     firstNanos = firstNanos == null ? now : firstNanos;
     boolean isInDoubt = known.isInDoubt(own) || !endedNanos.keySet().containsAll(peers);
     // Until there is a leader, a peer that starts a little later may have a better log.
@@ -157,7 +159,8 @@ final class Inquiry implements Witness {
     boolean isDue = now - lastNanos >= EVERY.toNanos() && (isObsolete || isInDoubt || !follows());
     if (isEager || isDue) {
       lastNanos = now;
-      boolean isSuspect = isObsolete || known.twinWitness().isPresent();
+      boolean isSuspect =
+          isObsolete || known.twinWitness().isPresent() || (!wasReached && known.isMissed());
       String suspectAt = isSuspect ? place() : "";
       peers.stream().filter(inFlight::add).forEach(peer -> ask(peer, suspectAt));
       giveWay(known, own, now);
@@ -279,7 +282,9 @@ final class Inquiry implements Witness {
     if (callBack.responded()) {
       return Found.TWIN;
     }
-    return isElsewhere && cluster.hasMoved() ? Found.VACATED : Found.NOBODY;
+    // A process that has left the recorded address knows that no firewall explains the silence.
+    boolean hasLeft = isElsewhere && cluster.hasMoved();
+    return callBack.isSilent() && !hasLeft ? Found.DROPPED : Found.NOBODY;
   }
 
   /** A clone has its original's settings, and often its host name. */
@@ -331,8 +336,7 @@ final class Inquiry implements Witness {
   }
 
   @Override
-  public CompletableFuture<Optional<Participant>> callBack(
-      String raftId, long asker, String suspectAt) {
+  public CompletableFuture<Sighting> callBack(String raftId, long asker, String suspectAt) {
     String node = RaftIds.node(raftId);
     return questions
         .ask(node, new Question.Status())
@@ -345,20 +349,24 @@ final class Inquiry implements Witness {
                   .filter(it -> it.log().process() == asker || MoveRecorder.takesPart(raft, it))
                   .map(it -> new Participant(it.log().process(), it.log().last()));
           // A silent address is no evidence of a copy.
-          if (!suspectAt.isEmpty() && found.filter(it -> it.id() != asker).isPresent()) {
-            copy = new Copy(describe(node, suspectAt), parts.ticker().nanos());
+          if (!suspectAt.isEmpty()
+              && !reply.isSilent()
+              && found.filter(it -> it.id() == asker).isEmpty()) {
+            copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
           }
-          return found;
+          return new Sighting(found, reply.isSilent());
         });
   }
 
-  private String describe(String node, String place) {
+  private String describe(String node, String place, Optional<Participant> found) {
     String printable = place.replaceAll("[^ -~]", "?");
-    return "%s runs as %s, but another process responds at that node's Raft address %s"
+    return "%s runs as %s, but %s responds at that node's Raft address %s%s"
         .formatted(
             printable.substring(0, Math.min(printable.length(), MAX_PLACE_CHARS)),
             node,
-            raft.cluster().address(node).map(NodeAddress::raft).orElse(""));
+            found.isPresent() ? "another process" : "nothing",
+            raft.cluster().address(node).map(NodeAddress::raft).orElse(""),
+            found.isPresent() ? "" : ". It is a clone, or that address is blocked");
   }
 
   /** Describes a copy that has asked lately. */

@@ -219,12 +219,16 @@ public final class QuestionCodec {
         .setProcess(found.process())
         .setLastTerm(found.last().term())
         .setLastIndex(found.last().index())
+        .setSilent(found.isSilent())
         .build();
   }
 
   private static CallBack callBack(Sighting in) {
     return new CallBack(
-        in.getResponded(), in.getProcess(), new LogPosition(in.getLastTerm(), in.getLastIndex()));
+        in.getResponded(),
+        in.getProcess(),
+        new LogPosition(in.getLastTerm(), in.getLastIndex()),
+        in.getSilent());
   }
 
   private static PeerAddress address(NodeAddress node) {

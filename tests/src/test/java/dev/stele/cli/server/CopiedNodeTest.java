@@ -17,6 +17,7 @@ import dev.stele.server.testing.LocalCluster;
 import dev.stele.server.testing.proxy.TcpProxy;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,8 +30,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** A node's machine is cloned, or its disk is reverted, and it starts with unchanged settings. */
 @Tag("integration")
@@ -51,7 +50,7 @@ final class CopiedNodeTest {
   }
 
   @Test
-  void aCloneThatLedWhileItsOriginalWasDownLosesNoWriteAndTheDoctorNamesIt() throws Exception {
+  void aCloneIsNotElectedEvenIfItHasTheBestLogAndTheDoctorNamesIt() throws Exception {
     start(3);
     cluster.stop(2);
     write(0, "app/acknowledged");
@@ -63,12 +62,41 @@ final class CopiedNodeTest {
     cluster.restart(2);
 
     try (StoreServer clone = StoreServer.start(config.build())) {
-      // To n2, this clone looks like n0 behind a firewall.
+      awaitDoctor(2, "copied-node", at.raft(), "runs as n0, but nothing responds");
+      assertThat(clone.whyNotReady()).isPresent();
+      assertThat(cluster.node(2).whyNotReady()).isPresent();
+
+      cluster.mend();
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() -> assertThat(clone.whyNotReady().orElse("")).contains("it is a copy"));
+      awaitDoctor(2, at.raft(), "runs as n0, but another process responds");
+      assertAllHave("app/acknowledged");
+    }
+  }
+
+  @Test
+  void aCloneThatLedWhileItsAddressWasSilentLosesNoWriteAndTheDoctorNamesIt() throws Exception {
+    start(3);
+    cluster.stop(2);
+    write(0, "app/acknowledged");
+    cluster.kill(1);
+    cluster.kill(0);
+    NodeAddress at = MovedConfigs.elsewhere(0);
+    ConfigBuilder config =
+        unchanged(0).dataDir(image(0)).set("api.listen", at.api()).set("raft.listen", at.raft());
+    cluster.restart(2);
+    ServerSocket silence = silenceRaftAddress(0);
+
+    try (silence;
+        StoreServer clone = StoreServer.start(config.build())) {
+      // To n2, this clone looks like n0 behind a firewall that drops calls.
       assertThat(clone.awaitReady(TIMEOUT)).isTrue();
       try (StoreClient client = client(at.api())) {
         LocalRelay.put(client, "app/cloned", "app/cloned");
       }
 
+      silence.close();
       cluster.mend();
       await()
           .atMost(TIMEOUT)
@@ -183,24 +211,29 @@ final class CopiedNodeTest {
     write(1, "app/later");
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"raft.listen", "api.listen"})
-  void aMemberWithABlockedAddressCompletesAQuorumAndIsNotTakenForAClone(String listener)
-      throws Exception {
+  @Test
+  void theDoctorDoesNotTakeAMemberWithABlockedAddressForACertainClone() throws Exception {
     start(3);
-    cluster.stop(2);
-    cluster.stop(1);
-    cluster.kill(0);
-    String elsewhere = MovedConfigs.elsewhere(0).raft();
-    cluster.restart(0, old -> unchanged(0).set(listener, elsewhere).build());
+    IntStream.range(0, 3).forEach(cluster::kill);
+    String raft = MovedConfigs.elsewhere(0).raft();
+    cluster.restart(0, old -> unchanged(0).set("raft.listen", raft).build());
     cluster.restart(1);
 
-    await().atMost(TIMEOUT).until(() -> cluster.leader().isPresent());
+    awaitDoctor(1, "runs as n0", "or that address is blocked", "make its address reachable");
+  }
 
-    await()
-        .during(Duration.ofMillis(Evidence.UNREACHABLE_MILLIS))
-        .atMost(TIMEOUT)
-        .untilAsserted(() -> assertThat(doctor(1)).contains("n0").doesNotContain("copied-node"));
+  @Test
+  void aMemberWithASilentAddressCompletesAQuorumAndIsNotTakenForAClone() throws Exception {
+    stopAllWithTheBestLogAtFirstNode();
+    try (var _ = silenceRaftAddress(0)) {
+      assertElectsWithoutAlarm("raft.listen");
+    }
+  }
+
+  @Test
+  void aMemberWithABlockedApiPortCompletesAQuorumAndIsNotTakenForAClone() throws Exception {
+    stopAllWithTheBestLogAtFirstNode();
+    assertElectsWithoutAlarm("api.listen");
   }
 
   @Test
@@ -228,6 +261,35 @@ final class CopiedNodeTest {
       client.facts().put(Keys.kind("app"), KindPolicy.bytes()).join();
     }
     cluster.mend();
+  }
+
+  private void stopAllWithTheBestLogAtFirstNode() throws InterruptedException {
+    start(3);
+    cluster.stop(1);
+    write(0, "app/acknowledged");
+    cluster.stop(2);
+    cluster.kill(0);
+  }
+
+  /** Starts n0 with {@code listener} at an address that its peers do not know, and n1. */
+  private void assertElectsWithoutAlarm(String listener) throws Exception {
+    String elsewhere = MovedConfigs.elsewhere(0).raft();
+    cluster.restart(0, old -> unchanged(0).set(listener, elsewhere).build());
+    cluster.restart(1);
+
+    await().atMost(TIMEOUT).until(() -> cluster.leader().isPresent());
+
+    await()
+        .during(Duration.ofMillis(Evidence.UNREACHABLE_MILLIS))
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> assertThat(doctor(1)).contains("n0").doesNotContain("copied-node"));
+  }
+
+  /** A listener that never responds stands for a firewall that drops calls. */
+  private ServerSocket silenceRaftAddress(int node) throws IOException {
+    ServerSocket mute = new ServerSocket();
+    mute.bind(TcpProxy.Route.to(configs.get(node).cluster().nodes().get(node).raft()).server());
+    return mute;
   }
 
   private void transferToFirstNode() {

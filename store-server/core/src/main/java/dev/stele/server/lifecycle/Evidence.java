@@ -34,10 +34,8 @@ public record Evidence(
   /** A process stops waiting for an answer that a peer has withheld for this long. */
   public static final long WITHHELD_MILLIS = 2_000;
 
-  /**
-   * A process campaigns although a peer finds nobody at its address, once that has lasted so long.
-   */
-  public static final long MISSED_MILLIS = 2_000;
+  /** A process campaigns once a peer's calls to its address have been dropped for this long. */
+  public static final long DROPPED_MILLIS = 2_000;
 
   /** A voter with a better log has precedence for this long after its first answer. */
   public static final long PRECEDENCE_MILLIS = 3_000;
@@ -46,24 +44,24 @@ public record Evidence(
    * A peer's latest testimony.
    *
    * @param committed the last entry that it has called committed, unless it has since lost that
-   * @param missedMillis for how long it has found nobody at this node's address
-   * @param withheldMillis for how long it has responded without answering
+   * @param missedMillis for how long its calls to this node's address have been refused or dropped
+   * @param unchangedMillis for how long {@link Testimony#found} has been the same
    * @param shownMillis for how long in all it has shown its log
    */
   public record Heard(
       Testimony testimony,
       LogPosition committed,
       long missedMillis,
-      long withheldMillis,
+      long unchangedMillis,
       long shownMillis) {
     private static final Heard NOTHING = new Heard(Testimony.SILENCE, LogPosition.NONE, 0, 0, 0);
 
-    private static boolean isNobody(Testimony testimony) {
-      return testimony.found() == Found.NOBODY || testimony.found() == Found.VACATED;
+    private static boolean isMiss(Testimony testimony) {
+      return testimony.found() == Found.NOBODY || testimony.found() == Found.DROPPED;
     }
 
-    private boolean findsNobody() {
-      return isNobody(testimony);
+    private boolean misses() {
+      return isMiss(testimony);
     }
 
     private Heard then(Testimony next, long elapsedMillis) {
@@ -71,17 +69,16 @@ public record Evidence(
       boolean isKept = next.last().map(last -> reaches(last, committed)).orElse(true);
       // An only voter may be a reverted first member, whose entries no other voter has.
       LogPosition stated = next.voters() == 1 ? LogPosition.NONE : next.committed();
-      boolean missesAgain = isNobody(next) && findsNobody();
-      boolean withholdsAgain =
-          next.found() == Found.WITHHELD && testimony.found() == Found.WITHHELD;
+      boolean missesAgain = isMiss(next) && misses();
+      boolean isUnchanged = next.found() == testimony.found();
       boolean showsAgain = next.last().isPresent() && testimony.last().isPresent();
       // One pause of this process must not suffice.
-      long missed = missedMillis + Math.min(elapsedMillis, UNREACHABLE_MILLIS / 2);
+      long step = Math.min(elapsedMillis, UNREACHABLE_MILLIS / 2);
       return new Heard(
           next,
           isKept ? later(committed, stated) : stated,
-          missesAgain ? Math.min(missed, UNREACHABLE_MILLIS) : 0,
-          withholdsAgain ? Math.min(withheldMillis + elapsedMillis, WITHHELD_MILLIS) : 0,
+          missesAgain ? Math.min(missedMillis + step, UNREACHABLE_MILLIS) : 0,
+          isUnchanged ? Math.min(unchangedMillis + step, UNREACHABLE_MILLIS) : 0,
           Math.min(shownMillis + (showsAgain ? elapsedMillis : 0), PRECEDENCE_MILLIS));
     }
   }
@@ -218,31 +215,44 @@ public record Evidence(
   }
 
   /**
-   * Silence is no evidence, whether of a peer or of this member's address, so it only delays the
-   * campaign. A peer that does not respond at all cannot vote, and gets the question first when it
-   * returns.
+   * A refused call back is evidence of a clone. Silence is not, whether of a peer or of this
+   * member's address, so it only delays the campaign. A peer that does not respond at all cannot
+   * vote, and gets the question first when it returns.
    */
   private boolean hasWaited(Own own) {
-    if (heard.values().stream().anyMatch(Heard::findsNobody)) {
-      // A process that has moved knows that no firewall explains the silence.
-      return !givesOthersTime(own)
-          && heard.values().stream().noneMatch(it -> it.testimony().found() == Found.VACATED);
+    if (anyFinds(Found.NOBODY, 0)) {
+      return isPresumedReachable(own);
     }
-    // A peer that cannot check the address may need this node as its leader.
-    return heard.values().stream()
-        .anyMatch(it ->
-            it.testimony().found() == Found.UNCHECKED || it.withheldMillis() >= WITHHELD_MILLIS);
+    if (anyFinds(Found.DROPPED, 0)) {
+      return !givesOthersTime(own);
+    }
+    return isPresumedReachable(own) || anyFinds(Found.WITHHELD, WITHHELD_MILLIS);
   }
 
   /**
-   * Whether peers have only just begun to find nobody at this member's address. A firewall looks
-   * like a clone whose original is down, so the other voters get time to elect one of their own.
-   * They get twice as long if they are a quorum by themselves.
+   * A peer that cannot check the address may need this node as its leader. If another finds nobody
+   * there, that peer's link may be at fault, so the others only get time to elect one of their own.
+   */
+  private boolean isPresumedReachable(Own own) {
+    return anyFinds(Found.UNCHECKED, 0)
+        && heard.values().stream()
+            .noneMatch(it -> it.misses() && it.missedMillis() < UNREACHABLE_MILLIS)
+        && !isUnreachable(own);
+  }
+
+  /**
+   * Whether calls to this member's address have only just begun to be dropped. A firewall looks
+   * like a clone whose original's machine is off, so the other voters get time to elect one of
+   * their own. They get twice as long if they are a quorum by themselves.
    */
   public boolean givesOthersTime(Own own) {
-    long millis = isQuorumOfOthers(own, Heard::findsNobody) ? 2 * MISSED_MILLIS : MISSED_MILLIS;
-    return heard.values().stream().anyMatch(Heard::findsNobody)
-        && heard.values().stream().allMatch(it -> it.missedMillis() < millis);
+    long millis = isQuorumOfOthers(own, Heard::misses) ? 2 * DROPPED_MILLIS : DROPPED_MILLIS;
+    return anyFinds(Found.DROPPED, 0) && !anyFinds(Found.DROPPED, millis);
+  }
+
+  private boolean anyFinds(Found found, long forMillis) {
+    return heard.values().stream()
+        .anyMatch(it -> it.testimony().found() == found && it.unchangedMillis() >= forMillis);
   }
 
   /**

@@ -32,9 +32,10 @@ public record Testimony(
     SELF,
     /** Another process that takes part in Raft with the same id. */
     TWIN,
+    /** The address refused the call, or what responded there is not this member. */
     NOBODY,
-    /** Nobody, at an address that this process has left without the cluster's consent. */
-    VACATED,
+    /** The call got no response at all, which is no evidence. */
+    DROPPED,
     /** The peer cannot check: it is restarting, or has missed this node's addition or move. */
     UNCHECKED,
     /** The peer responds on its Raft port, and so may vote, but did not answer the question. */

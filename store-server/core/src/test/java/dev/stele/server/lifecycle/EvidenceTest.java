@@ -106,33 +106,41 @@ final class EvidenceTest {
   @Test
   void aFailedCallbackDelaysTheCampaignDespiteAnUncheckedAnswer() {
     Evidence known = ASKED.answered(OWN, "b", finds(Found.UNCHECKED, 0), 0);
-    known = known.answered(OWN, "c", finds(Found.NOBODY, 0), 2_000);
-    assertThat(known.mayCampaign(OWN)).isFalse();
+    for (int miss = 0; miss < 3; miss++) {
+      known = known.answered(OWN, "c", finds(Found.NOBODY, 0), 2_000);
+      assertThat(known.mayCampaign(OWN)).isFalse();
+    }
     known = known.answered(OWN, "c", finds(Found.NOBODY, 0), 2_000);
     assertThat(known.mayCampaign(OWN)).isTrue();
+    assertThat(known.answered(OWN, "b", Testimony.SILENCE, 0).mayCampaign(OWN)).isFalse();
   }
 
   @ParameterizedTest
-  @CsvSource({"NO_ANSWER, 2000", "WITHHELD, 2000", "NOBODY, 4000"})
+  @CsvSource({"NO_ANSWER, 2000", "WITHHELD, 2000", "UNCHECKED, 2000", "DROPPED, 4000"})
   void aSilentAddressDelaysTheCampaignOnlyBriefly(Found third, long millis) {
-    Testimony nobody = finds(Found.NOBODY, 0);
-    Evidence known = ASKED.answered(OWN, "c", finds(third, 0), 0).answered(OWN, "b", nobody, 9_000);
+    Testimony dropped = finds(Found.DROPPED, 0);
+    Evidence known =
+        ASKED.answered(OWN, "c", finds(third, 0), 0).answered(OWN, "b", dropped, 9_000);
     for (long waited = 0; waited < millis; waited += 500) {
       assertThat(known.mayCampaign(OWN)).isFalse();
-      known = known.answered(OWN, "b", nobody, 500);
+      known = known.answered(OWN, "b", dropped, 500);
     }
     assertThat(known.mayCampaign(OWN)).isTrue();
     assertThat(known.answered(OWN, "c", finds(Found.TWIN, 0), 0).mayCampaign(OWN)).isFalse();
+    assertThat(known.answered(OWN, "c", finds(Found.NOBODY, 0), 0).mayCampaign(OWN)).isFalse();
     assertThat(known.answered(OWN, "c", knows(7, at(6), NONE), 0).mayCampaign(OWN)).isFalse();
   }
 
   @Test
-  void aProcessThatHasLeftItsAddressCampaignsOnlyOnceAPeerReachesIt() {
+  void aProcessWhoseAddressRefusesCampaignsOnlyOnceAPeerReachesIt() {
     Evidence known = ASKED;
     for (int round = 0; round < 10; round++) {
-      known = known.answered(OWN, "b", finds(Found.VACATED, 0), 2_000);
+      known = known.answered(OWN, "b", finds(Found.NOBODY, 0), 2_000);
       assertThat(known.mayCampaign(OWN)).isFalse();
     }
+    assertThat(known.answered(OWN, "b", finds(Found.DROPPED, 0), 2_000).mayCampaign(OWN))
+        .as("after one lost call")
+        .isFalse();
     assertThat(known.answered(OWN, "c", finds(Found.SELF, 0), 0).mayCampaign(OWN)).isTrue();
   }
 
@@ -206,7 +214,7 @@ final class EvidenceTest {
   }
 
   @Test
-  void aProcessThatIsNotFoundAtItsAddressDoesNotCampaignAtOnce() {
+  void onlyAProcessThatIsReachedAtItsAddressCampaigns() {
     assertThat(ASKED.answered(OWN, "b", finds(Found.NOBODY, 0), 0).mayCampaign(OWN)).isFalse();
     assertThat(ASKED.answered(OWN, "b", finds(Found.UNCHECKED, 0), 0).mayCampaign(OWN)).isTrue();
     assertThat(ASKED.mayCampaign(own(List.of("a", "b"), 5))).isTrue();
@@ -220,7 +228,19 @@ final class EvidenceTest {
       known = known.answered(OWN, peer, finds(Found.NOBODY, 0), 60_000);
     }
     assertThat(known.givesWay(OWN)).isTrue();
-    assertThat(known.mayCampaign(OWN)).as("if the others elect nobody").isTrue();
+    assertThat(known.mayCampaign(OWN)).isFalse();
+    assertThat(known.answered(OWN, "b", finds(Found.SELF, 0), 0).mayCampaign(OWN)).isTrue();
+  }
+
+  @Test
+  void aLeaderWhoseAddressIsSilentGivesWayButCanBeElectedAgain() {
+    Evidence known = ASKED.called();
+    for (String peer : List.of("b", "b", "b", "c", "c", "c")) {
+      assertThat(known.givesWay(OWN)).isFalse();
+      known = known.answered(OWN, peer, finds(Found.DROPPED, 0), 60_000);
+    }
+    assertThat(known.givesWay(OWN)).isTrue();
+    assertThat(known.mayCampaign(OWN)).isTrue();
     assertThat(known.answered(OWN, "b", finds(Found.SELF, 0), 0).givesWay(OWN)).isFalse();
   }
 

@@ -167,6 +167,7 @@ final class LifecycleExplorationTest {
   @CsvSource({
     "SILENCE_PREVENTS_A_CAMPAIGN, writes do not resume",
     "SILENT_ADDRESS_PREVENTS_A_CAMPAIGN, a silent address prevents an election",
+    "REFUSAL_COUNTS_AS_SILENCE, a clone that no peer calls is elected",
     "ABSENT_PEER_IS_NOT_ASKED_AGAIN, a clone that no peer calls is elected"
   })
   void eachMutantOfTheRuleForSilenceHasACounterexample(CopyMutant mutant, String rule) {

@@ -20,8 +20,11 @@ final class Answers {
   /** A bit for each member that last found another process at this member's address. */
   int twins;
 
-  /** By member: how many times in a row it has found nobody at this member's address. */
+  /** By member: how many times in a row its call back has been refused or dropped. */
   final int[] misses;
+
+  /** By member: how many times in a row its call back has been dropped. */
+  final int[] drops;
 
   /** By member: how many times in a row it has responded without an answer. */
   final int[] withheld;
@@ -45,6 +48,7 @@ final class Answers {
     hasAnswered = new boolean[members];
     logs = new Log[members];
     misses = new int[members];
+    drops = new int[members];
     count = new int[members];
     withheld = new int[members];
     sharedSince = new int[members];

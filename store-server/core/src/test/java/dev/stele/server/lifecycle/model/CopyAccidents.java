@@ -58,8 +58,12 @@ record CopyAccidents(CopyWorld world) {
       case CRASH -> {
         machine.stop();
         machine.commit = Math.max(Math.min(1, machine.commit), machine.commit - step.choice() % 4);
+        chooseMiss(step, machine);
       }
-      case LOSE_ADDRESS -> world.addresses[machine.member] = null;
+      case LOSE_ADDRESS -> {
+        world.addresses[machine.member] = null;
+        chooseMiss(step, machine);
+      }
       case LIST_CLONE -> {
         machine.listsClones |= 1 << spare.member;
         world.rules.moved(spare, false);
@@ -73,6 +77,11 @@ record CopyAccidents(CopyWorld world) {
       }
       case RECOVER -> recover(step);
     }
+  }
+
+  /** A machine that is off drops calls, and one without a process refuses. Firewalls do either. */
+  private void chooseMiss(CopyStep step, Machine machine) {
+    world.dropsCalls[machine.member] = step.choice() / 4 % 2 == 1;
   }
 
   private void progress(Machine leader) {

@@ -14,8 +14,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Feeds the product's {@link Evidence} and obeys it, as {@code Inquiry}, {@code PeerWitness} and
- * {@code CopyGuard} do.
+ * Feeds the product's {@link Evidence} and obeys it, as {@code Inquiry} and {@code CopyGuard} do.
  */
 record CopyEvidence(CopyWorld world) {
   private static final List<String> IDS = List.of("n0", "n1", "n2", "n3", "n4");
@@ -60,7 +59,7 @@ record CopyEvidence(CopyWorld world) {
   /**
    * Asks each peer.
    *
-   * @param callsBack false if the peers' calls to the member's address are lost
+   * @param callsBack false if the peers' calls to the member's address are refused or dropped
    */
   void ask(Machine asker, IntPredicate reaches, boolean callsBack) {
     Evidence.Own own = own(asker);
@@ -77,7 +76,9 @@ record CopyEvidence(CopyWorld world) {
             && has(CopyMutant.UNCHECKED_ADDRESS_COUNTS_AS_REACHED)) {
           asker.evidence = asker.evidence.called();
         }
-        world.rules.answered(asker, member, peer, testimony.found());
+        Found found = testimony.found();
+        boolean isMiss = found == Found.NOBODY || found == Found.DROPPED;
+        world.rules.answered(asker, member, peer, isMiss ? miss(asker) : found);
       }
     }
     asker.evidence = asker.evidence.asked();
@@ -152,7 +153,18 @@ record CopyEvidence(CopyWorld world) {
         (asker.isSpare || !hasMoved)
             && hasMoved != world.listsSpare(peer, asker.member)
             && peer.length() < asker.configIndex();
-    return missedMove ? Found.UNCHECKED : found == null ? Found.NOBODY : Found.TWIN;
+    return missedMove ? Found.UNCHECKED : found == null ? reportedMiss(asker) : Found.TWIN;
+  }
+
+  private Found miss(Machine asker) {
+    return world.dropsCalls[asker.member] ? Found.DROPPED : Found.NOBODY;
+  }
+
+  private Found reportedMiss(Machine asker) {
+    if (has(CopyMutant.SILENT_ADDRESS_PREVENTS_A_CAMPAIGN)) {
+      return Found.NOBODY;
+    }
+    return has(CopyMutant.REFUSAL_COUNTS_AS_SILENCE) ? Found.DROPPED : miss(asker);
   }
 
   boolean mayCampaign(Machine machine) {
@@ -163,11 +175,6 @@ record CopyEvidence(CopyWorld world) {
     }
     if (has(CopyMutant.CLONE_CAMPAIGNS)) {
       return known.objectionToVote(own, own.last()).isEmpty();
-    }
-    if (has(CopyMutant.SILENT_ADDRESS_PREVENTS_A_CAMPAIGN)
-        && !known.isReached()
-        && known.heard().values().stream().anyMatch(it -> it.testimony().found() == Found.NOBODY)) {
-      return false;
     }
     // Ratis elects an only voter without a request that the transport could refuse.
     return machine.voters() == 1 || known.mayCampaign(own);

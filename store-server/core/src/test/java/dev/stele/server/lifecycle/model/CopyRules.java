@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CopyRules {
   /** After so many misses in a row, a peer has had time to be elected itself. */
-  private static final int LASTING_MISSES = 2;
+  private static final int LASTING_MISSES = 4;
 
   final Set<Limit> used = EnumSet.noneOf(Limit.class);
   @Nullable String violation;
@@ -79,7 +79,9 @@ final class CopyRules {
   /** A question to {@code member} has ended, with the answer of {@code peer} if there is one. */
   void answered(Machine asker, int member, @Nullable Machine peer, Found found) {
     Answers answers = asker.answers;
-    answers.misses[member] = found == Found.NOBODY ? answers.misses[member] + 1 : 0;
+    boolean isMiss = found == Found.NOBODY || found == Found.DROPPED;
+    answers.misses[member] = isMiss ? answers.misses[member] + 1 : 0;
+    answers.drops[member] = found == Found.DROPPED ? answers.drops[member] + 1 : 0;
     answers.twins = (answers.twins & ~(1 << member)) | (found == Found.TWIN ? 1 << member : 0);
     answers.unchecked &= ~(1 << member);
     answers.sharedSince[member] = 0;
@@ -151,7 +153,7 @@ final class CopyRules {
     if (isForked || isLone(leader, conflicts)) {
       return;
     }
-    if (!leader.isAddressed && leader.voters() > 2 && !seemsCutOff(leader.answers)) {
+    if (!leader.isAddressed && leader.voters() > 2 && !seemsReal(leader.answers)) {
       violate("a clone that no peer calls is elected");
     } else if (conflicts) {
       fork(
@@ -162,15 +164,28 @@ final class CopyRules {
     latestLog = leader.log;
   }
 
-  /**
-   * A real member gets these answers if its peers' calls to it are lost for some time, or if the
-   * peers lag or keep withholding their answers.
-   */
-  private static boolean seemsCutOff(Answers answers) {
-    int misses = IntStream.of(answers.misses).max().orElseThrow();
-    boolean isUnchecked =
-        answers.unchecked != 0 || IntStream.of(answers.withheld).anyMatch(it -> it > 1);
-    return answers.twins == 0 && (misses == 0 ? isUnchecked : misses >= LASTING_MISSES);
+  private static boolean seemsReal(Answers answers) {
+    return answers.twins == 0
+        && (seemsCutOffFromSome(answers) || hasOnlySilence(answers) || hasSilentAddress(answers));
+  }
+
+  /** A real member gets these answers if one peer lags, and the others' calls to it are lost. */
+  private static boolean seemsCutOffFromSome(Answers answers) {
+    return answers.unchecked != 0
+        && IntStream.of(answers.misses).allMatch(it -> it == 0 || it >= LASTING_MISSES);
+  }
+
+  /** A real member gets no more than this from peers that keep withholding their answers. */
+  private static boolean hasOnlySilence(Answers answers) {
+    return IntStream.of(answers.withheld).anyMatch(it -> it > 1)
+        && IntStream.of(answers.misses).allMatch(it -> it == 0);
+  }
+
+  /** A real member gets these answers behind a firewall that drops calls. No call was refused. */
+  private static boolean hasSilentAddress(Answers answers) {
+    return IntStream.of(answers.drops).anyMatch(it -> it > 1)
+        && IntStream.range(0, answers.drops.length)
+            .allMatch(member -> answers.misses[member] == 0 || answers.drops[member] > 0);
   }
 
   /** Whether a peer has shown a term that {@code voter} once had committed, and now lacks. */
@@ -319,10 +334,11 @@ final class CopyRules {
     }
   }
 
-  /** Whether Raft alone would elect {@code machine}, although no peer can call it. */
+  /** Whether Raft alone would elect {@code machine}, although all calls to it are dropped. */
   private boolean canLeadWithoutAddress(Machine machine) {
     int own = machine.member;
     return !wasCopied(machine)
+        && world.dropsCalls[own]
         && machine.countsVoteOf(own)
         && running().noneMatch(it -> world.callee(it, own) != null)
         && running().allMatch(it -> CopyWorld.isUpToDate(machine.log, it.log))

@@ -25,6 +25,9 @@ final class CopyWorld {
   /** By member: where its first address leads. */
   final @Nullable Machine[] addresses;
 
+  /** By member: whether a call that misses it is dropped. Otherwise the call is refused. */
+  final boolean[] dropsCalls;
+
   final CopyRules rules;
   final CopyRaft raft = new CopyRaft(this);
   final CopyEvidence evidence = new CopyEvidence(this);
@@ -39,6 +42,7 @@ final class CopyWorld {
     this.size = size;
     this.mutant = mutant;
     this.addresses = new Machine[size];
+    this.dropsCalls = new boolean[size];
     Config config =
         new Config(
             IntStream.range(0, size)

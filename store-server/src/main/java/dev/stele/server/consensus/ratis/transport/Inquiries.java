@@ -47,8 +47,10 @@ public final class Inquiries {
   public record Answered(byte[] answer) implements Outcome {}
 
   public enum Unanswered implements Outcome {
-    /** Nothing came from the address, or the process there is not the peer. */
+    /** No response came in time, or the address has no route or does not resolve. */
     UNREACHABLE,
+    /** The address refused or closed the connection, or the process there is not the peer. */
+    REFUSED,
     /** The peer has responded on its Raft port, but not with an answer. */
     SILENT,
     /** The process at the address runs release 1.2.0, and was sent nothing. */

@@ -15,8 +15,10 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandler;
+import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.SimpleChannelInboundHandler;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -84,7 +86,7 @@ final class InquiryConnection implements Handshake.Caller {
         IDLE.toNanos(),
         () -> {
           if (nextCall == before) {
-            lost(attempt, null);
+            end(attempt, null, Unanswered.UNREACHABLE);
             forget.run();
           } else {
             endIfIdle();
@@ -121,7 +123,7 @@ final class InquiryConnection implements Handshake.Caller {
     boolean hasResponded = channel != null && contactNanos - askedNanos >= 0;
     asked.outcome().complete(hasResponded ? Unanswered.SILENT : Unanswered.UNREACHABLE);
     if (channel != null && settings.ticker().nanos() - contactNanos >= RECENT.toNanos()) {
-      lost(attempt, null);
+      end(attempt, null, Unanswered.UNREACHABLE);
     }
   }
 
@@ -133,7 +135,7 @@ final class InquiryConnection implements Handshake.Caller {
     try {
       threads.inquire(() -> resolve(begun));
     } catch (RejectedExecutionException e) {
-      lost(begun, e);
+      end(begun, e, Unanswered.UNREACHABLE);
     }
   }
 
@@ -143,13 +145,16 @@ final class InquiryConnection implements Handshake.Caller {
       InetSocketAddress address = HostPort.of(target.address()).resolve(LOOKUP);
       Io.later(threads.asking(), 0, () -> open(begun, address));
     } catch (IllegalArgumentException | IndexOutOfBoundsException malformed) {
-      Io.later(threads.asking(), 0, () -> lost(begun, malformed));
+      Io.later(threads.asking(), 0, () -> end(begun, malformed, Unanswered.UNREACHABLE));
     }
   }
 
   private void open(CallerHandshake begun, InetSocketAddress address) {
     if (address.isUnresolved()) {
-      lost(begun, new UnknownHostException("cannot resolve " + address.getHostString()));
+      end(
+          begun,
+          new UnknownHostException("cannot resolve " + address.getHostString()),
+          Unanswered.UNREACHABLE);
     } else if (begun == attempt) {
       ChannelFuture _ =
           threads
@@ -158,10 +163,17 @@ final class InquiryConnection implements Handshake.Caller {
               .connect(address)
               .addListener(done -> {
                 if (!done.isSuccess()) {
-                  lost(begun, done.cause());
+                  end(begun, done.cause(), unconnected(done.cause()));
                 }
               });
     }
+  }
+
+  /** Netty's timeout is also a {@link ConnectException}, but a missing route is not. */
+  private static Unanswered unconnected(Throwable why) {
+    return why instanceof ConnectException && !(why instanceof ConnectTimeoutException)
+        ? Unanswered.REFUSED
+        : Unanswered.UNREACHABLE;
   }
 
   @Override
@@ -200,6 +212,10 @@ final class InquiryConnection implements Handshake.Caller {
 
   @Override
   public void lost(@Nullable CallerHandshake by, @Nullable Throwable why) {
+    end(by, why, by != null && by.hasTimedOut() ? Unanswered.UNREACHABLE : Unanswered.REFUSED);
+  }
+
+  private void end(@Nullable CallerHandshake by, @Nullable Throwable why, Unanswered unanswered) {
     if (by == null || by != attempt) {
       return;
     }
@@ -216,7 +232,7 @@ final class InquiryConnection implements Handshake.Caller {
     }
     List<InFlight> failed = List.copyOf(inFlight.values());
     inFlight.clear();
-    Outcome outcome = by.isUnsupported() ? Unanswered.UNSUPPORTED : Unanswered.UNREACHABLE;
+    Outcome outcome = by.isUnsupported() ? Unanswered.UNSUPPORTED : unanswered;
     failed.forEach(asked -> asked.outcome().complete(outcome));
   }
 }
