@@ -81,7 +81,7 @@ public final class NodeMain {
         answers.println(json.writeValueAsString(main.answer(line)));
       }
     } catch (IOException | InterruptedException | RuntimeException | LinkageError e) {
-      LoggerFactory.getLogger(NodeMain.class).error("the measured node failed", e);
+      e.printStackTrace(System.err);
     }
     Runtime.getRuntime().halt(0);
   }
