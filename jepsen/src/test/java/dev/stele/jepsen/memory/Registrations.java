@@ -147,7 +147,8 @@ final class Registrations {
     List<@Nullable Object> values = new ArrayList<>();
     // An event loop leads to the channels of other listeners.
     for (Class<?> type = object.getClass();
-        !(object instanceof Executor) && type.getName().matches("(dev\\.stele|io\\.grpc|io\\.netty)\\..*");
+        !(object instanceof Executor)
+            && type.getName().matches("(dev\\.stele|io\\.grpc|io\\.netty)\\..*");
         type = type.getSuperclass()) {
       for (Field field : type.getDeclaredFields()) {
         if (!Modifier.isStatic(field.getModifiers()) && !field.getType().isPrimitive()) {

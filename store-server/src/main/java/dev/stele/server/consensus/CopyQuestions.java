@@ -36,15 +36,13 @@ final class CopyQuestions {
 
   /**
    * @param isWithheld whether a peer without an answer has at least responded on its Raft port
-   * @param isSilent whether nothing came from the address, not even a refusal
    */
-  record Reply(Optional<Answer> answer, boolean isWithheld, boolean isSilent) {
-    static final Reply NONE = new Reply(Optional.empty(), false, true);
-    static final Reply REFUSED = new Reply(Optional.empty(), false, false);
-    static final Reply WITHHELD = new Reply(Optional.empty(), true, false);
+  record Reply(Optional<Answer> answer, boolean isWithheld) {
+    static final Reply NONE = new Reply(Optional.empty(), false);
+    static final Reply WITHHELD = new Reply(Optional.empty(), true);
 
     static Reply of(Answer answer) {
-      return new Reply(Optional.of(answer), false, false);
+      return new Reply(Optional.of(answer), false);
     }
   }
 
@@ -72,7 +70,6 @@ final class CopyQuestions {
     return switch (outcome) {
       case Answered(byte[] answer) -> completedFuture(decode(answer));
       case Unanswered.UNREACHABLE -> completedFuture(Reply.NONE);
-      case Unanswered.REFUSED -> completedFuture(Reply.REFUSED);
       case Unanswered.SILENT -> completedFuture(Reply.WITHHELD);
       case Unanswered.UNSUPPORTED ->
           parts.peers().ask(member, question).handle(CopyQuestions::overApi);
@@ -95,7 +92,7 @@ final class CopyQuestions {
     Status.Code code = Status.fromThrowable(failure).getCode();
     return code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED
         ? Reply.WITHHELD
-        : Reply.REFUSED;
+        : Reply.NONE;
   }
 
   /**

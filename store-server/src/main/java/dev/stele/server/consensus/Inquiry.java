@@ -160,7 +160,7 @@ final class Inquiry implements Witness {
     if (isEager || isDue) {
       lastNanos = now;
       boolean isSuspect =
-          isObsolete || known.twinWitness().isPresent() || (!wasReached && known.isMissed());
+          isObsolete || known.twinWitness().isPresent() || (!wasReached && known.isSuspect());
       String suspectAt = isSuspect ? place() : "";
       peers.stream().filter(inFlight::add).forEach(peer -> ask(peer, suspectAt));
       giveWay(known, own, now);
@@ -218,10 +218,29 @@ final class Inquiry implements Witness {
   private void ask(String peer, String suspectAt) {
     Question question = new Question.Inquire(parts.identity().raftId(), process, suspectAt);
     var _ =
-        questions.ask(peer, question).thenAccept(reply -> unlessClosed(() -> ended(peer, reply)));
+        questions
+            .ask(peer, question)
+            .thenCompose(reply ->
+                reachesItself(reply)
+                    .thenAccept(isOwn -> unlessClosed(() -> ended(peer, reply, isOwn))));
   }
 
-  private synchronized void ended(String peer, CopyQuestions.Reply reply) {
+  /**
+   * After a peer has found nobody at this member's address, whether that address leads to this
+   * process. A clone's call fails or reaches the original, so only a broken link explains the miss.
+   */
+  private CompletableFuture<Boolean> reachesItself(CopyQuestions.Reply reply) {
+    if (reply.answer().flatMap(Answer::callBack).filter(it -> !it.responded()).isEmpty()) {
+      return CompletableFuture.completedFuture(false);
+    }
+    return CompletableFuture.completedFuture(self)
+        .thenCompose(id -> questions.ask(id, new Question.Status()))
+        .thenApply(
+            own -> own.answer().filter(it -> it.status().log().process() == process).isPresent())
+        .exceptionally(_ -> false);
+  }
+
+  private synchronized void ended(String peer, CopyQuestions.Reply reply, boolean reachesItself) {
     inFlight.remove(peer);
     long now = parts.ticker().nanos();
     Long before = endedNanos.put(peer, now);
@@ -230,7 +249,7 @@ final class Inquiry implements Witness {
         reply
             .answer()
             .filter(it -> it.status().member().equals(peer))
-            .map(this::testimony)
+            .map(answer -> testimony(answer, reachesItself))
             .orElse(reply.isWithheld() ? Testimony.WITHHELD : Testimony.SILENCE);
     Own own = evidence.own();
     evidence.update(known -> known.answered(own, peer, testimony, millis));
@@ -241,7 +260,7 @@ final class Inquiry implements Witness {
     raft.mayBeReadyToCampaign();
   }
 
-  private Testimony testimony(Answer answer) {
+  private Testimony testimony(Answer answer, boolean reachesItself) {
     PeerStatus peer = answer.status();
     // Until it has an epoch, a restored node cannot tell its peers from those of another restore.
     boolean takesPart =
@@ -256,11 +275,11 @@ final class Inquiry implements Witness {
         counts ? peer.log().callerCommitted() : LogPosition.NONE,
         counts ? peer.log().voters() : 0,
         peer.configuration().index(),
-        found(answer, takesPart),
+        found(answer, takesPart, reachesItself),
         answer.callBack().orElse(CallBack.NOBODY).last());
   }
 
-  private Found found(Answer answer, boolean takesPart) {
+  private Found found(Answer answer, boolean takesPart, boolean reachesItself) {
     PeerStatus peer = answer.status();
     if (answer.callBack().isEmpty()) {
       // A peer that is starting or stopping reports no process.
@@ -282,9 +301,9 @@ final class Inquiry implements Witness {
     if (callBack.responded()) {
       return Found.TWIN;
     }
-    // A process that has left the recorded address knows that no firewall explains the silence.
+    // A process that has moved has called itself at its new address, not at the recorded one.
     boolean hasLeft = isElsewhere && cluster.hasMoved();
-    return callBack.isSilent() && !hasLeft ? Found.DROPPED : Found.NOBODY;
+    return reachesItself && !hasLeft ? Found.DROPPED : Found.NOBODY;
   }
 
   /** A clone has its original's settings, and often its host name. */
@@ -336,7 +355,8 @@ final class Inquiry implements Witness {
   }
 
   @Override
-  public CompletableFuture<Sighting> callBack(String raftId, long asker, String suspectAt) {
+  public CompletableFuture<Optional<Participant>> callBack(
+      String raftId, long asker, String suspectAt) {
     String node = RaftIds.node(raftId);
     return questions
         .ask(node, new Question.Status())
@@ -348,13 +368,10 @@ final class Inquiry implements Witness {
                   .filter(it -> it.raftId().equals(raftId))
                   .filter(it -> it.log().process() == asker || MoveRecorder.takesPart(raft, it))
                   .map(it -> new Participant(it.log().process(), it.log().last()));
-          // A silent address is no evidence of a copy.
-          if (!suspectAt.isEmpty()
-              && !reply.isSilent()
-              && found.filter(it -> it.id() == asker).isEmpty()) {
+          if (!suspectAt.isEmpty() && found.filter(it -> it.id() == asker).isEmpty()) {
             copy = new Copy(describe(node, suspectAt, found), parts.ticker().nanos());
           }
-          return new Sighting(found, reply.isSilent());
+          return found;
         });
   }
 

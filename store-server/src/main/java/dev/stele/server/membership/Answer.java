@@ -25,17 +25,12 @@ public record Answer(
    *
    * @param responded whether a process responded as that member
    * @param last the end of that process's log
-   * @param isSilent whether the call got no response at all. Release 1.2.0 never reports that
    */
-  public record CallBack(boolean responded, long process, LogPosition last, boolean isSilent) {
-    public static final CallBack NOBODY = new CallBack(false, 0, new LogPosition(0, 0), false);
-    private static final CallBack SILENCE = new CallBack(false, 0, new LogPosition(0, 0), true);
+  public record CallBack(boolean responded, long process, LogPosition last) {
+    public static final CallBack NOBODY = new CallBack(false, 0, new LogPosition(0, 0));
 
-    public static CallBack of(Witness.Sighting sighting) {
-      return sighting
-          .found()
-          .map(it -> new CallBack(true, it.id(), it.last(), false))
-          .orElse(sighting.isSilent() ? SILENCE : NOBODY);
+    public static CallBack of(Optional<Witness.Participant> found) {
+      return found.map(it -> new CallBack(true, it.id(), it.last())).orElse(NOBODY);
     }
   }
 

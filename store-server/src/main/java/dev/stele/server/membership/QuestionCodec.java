@@ -219,16 +219,12 @@ public final class QuestionCodec {
         .setProcess(found.process())
         .setLastTerm(found.last().term())
         .setLastIndex(found.last().index())
-        .setSilent(found.isSilent())
         .build();
   }
 
   private static CallBack callBack(Sighting in) {
     return new CallBack(
-        in.getResponded(),
-        in.getProcess(),
-        new LogPosition(in.getLastTerm(), in.getLastIndex()),
-        in.getSilent());
+        in.getResponded(), in.getProcess(), new LogPosition(in.getLastTerm(), in.getLastIndex()));
   }
 
   private static PeerAddress address(NodeAddress node) {

@@ -149,7 +149,7 @@ final class QuestionCodecTest {
 
   @Test
   void eachFieldOfAResponseHasItsOwnComponent() {
-    for (int flag = 0; flag < 9; flag++) {
+    for (int flag = 0; flag < 8; flag++) {
       BelongingResponse response = response(flag);
       Answer answer = answer(flag);
       assertThat(QuestionCodec.decode(response)).isEqualTo(answer);
@@ -191,8 +191,7 @@ final class QuestionCodecTest {
                 .setResponded(true)
                 .setProcess(10)
                 .setLastTerm(11)
-                .setLastIndex(12)
-                .setSilent(flag == 8))
+                .setLastIndex(12))
         .build();
   }
 
@@ -220,7 +219,7 @@ final class QuestionCodecTest {
                     new LogPosition(8, 9))))
         .withAdmitsFounder(flag == 7)
         .withObjection("")
-        .withCallBack(new CallBack(true, 10, new LogPosition(11, 12), flag == 8));
+        .withCallBack(new CallBack(true, 10, new LogPosition(11, 12)));
   }
 
   @Test

@@ -76,7 +76,7 @@ final class CopiedNodeTest {
   }
 
   @Test
-  void aCloneThatLedWhileItsAddressWasSilentLosesNoWriteAndTheDoctorNamesIt() throws Exception {
+  void aCloneWhoseOriginalIsCutOffIsNotElectedAndTheDoctorNamesIt() throws Exception {
     start(3);
     cluster.stop(2);
     write(0, "app/acknowledged");
@@ -90,11 +90,10 @@ final class CopiedNodeTest {
 
     try (silence;
         StoreServer clone = StoreServer.start(config.build())) {
-      // To n2, this clone looks like n0 behind a firewall that drops calls.
-      assertThat(clone.awaitReady(TIMEOUT)).isTrue();
-      try (StoreClient client = client(at.api())) {
-        LocalRelay.put(client, "app/cloned", "app/cloned");
-      }
+      // The original may be in another quorum behind the silence.
+      awaitDoctor(2, "copied-node", at.raft(), "runs as n0, but nothing responds");
+      assertThat(clone.whyNotReady()).isPresent();
+      assertThat(cluster.node(2).whyNotReady()).isPresent();
 
       silence.close();
       cluster.mend();
@@ -103,7 +102,6 @@ final class CopiedNodeTest {
           .untilAsserted(() -> assertThat(clone.whyNotReady().orElse("")).contains("it is a copy"));
       awaitDoctor(2, "copied-node", at.raft(), "runs as n0, but another process responds");
       assertAllHave("app/acknowledged");
-      assertAllHave("app/cloned");
     }
   }
 
@@ -223,17 +221,19 @@ final class CopiedNodeTest {
   }
 
   @Test
-  void aMemberWithASilentAddressCompletesAQuorumAndIsNotTakenForAClone() throws Exception {
+  void aMemberThatItsPeerCannotCallCompletesAQuorumAndIsNotTakenForAClone() throws Exception {
     stopAllWithTheBestLogAtFirstNode();
-    try (var _ = silenceRaftAddress(0)) {
-      assertElectsWithoutAlarm("raft.listen");
-    }
+    cluster.cut(1, 0);
+    cluster.restart(0);
+    assertElectsWithoutAlarm();
   }
 
   @Test
   void aMemberWithABlockedApiPortCompletesAQuorumAndIsNotTakenForAClone() throws Exception {
     stopAllWithTheBestLogAtFirstNode();
-    assertElectsWithoutAlarm("api.listen");
+    String elsewhere = MovedConfigs.elsewhere(0).api();
+    cluster.restart(0, old -> unchanged(0).set("api.listen", elsewhere).build());
+    assertElectsWithoutAlarm();
   }
 
   @Test
@@ -271,10 +271,8 @@ final class CopiedNodeTest {
     cluster.kill(0);
   }
 
-  /** Starts n0 with {@code listener} at an address that its peers do not know, and n1. */
-  private void assertElectsWithoutAlarm(String listener) throws Exception {
-    String elsewhere = MovedConfigs.elsewhere(0).raft();
-    cluster.restart(0, old -> unchanged(0).set(listener, elsewhere).build());
+  /** Starts n1 beside n0, which has the better log. */
+  private void assertElectsWithoutAlarm() throws Exception {
     cluster.restart(1);
 
     await().atMost(TIMEOUT).until(() -> cluster.leader().isPresent());

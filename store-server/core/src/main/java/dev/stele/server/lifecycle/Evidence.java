@@ -215,9 +215,9 @@ public record Evidence(
   }
 
   /**
-   * A refused call back is evidence of a clone. Silence is not, whether of a peer or of this
-   * member's address, so it only delays the campaign. A peer that does not respond at all cannot
-   * vote, and gets the question first when it returns.
+   * An address that leads neither a peer nor this process to this process is evidence of a clone. A
+   * silent peer or a broken link is not, so it only delays the campaign. A peer that does not
+   * respond at all cannot vote, and gets the question first when it returns.
    */
   private boolean hasWaited(Own own) {
     if (anyFinds(Found.NOBODY, 0)) {
@@ -241,9 +241,9 @@ public record Evidence(
   }
 
   /**
-   * Whether calls to this member's address have only just begun to be dropped. A firewall looks
-   * like a clone whose original's machine is off, so the other voters get time to elect one of
-   * their own. They get twice as long if they are a quorum by themselves.
+   * Whether calls to this member's address have only just begun to be dropped. The other voters get
+   * time to elect a leader that they can call. They get twice as long if they are a quorum by
+   * themselves.
    */
   public boolean givesOthersTime(Own own) {
     long millis = isQuorumOfOthers(own, Heard::misses) ? 2 * DROPPED_MILLIS : DROPPED_MILLIS;
@@ -299,6 +299,11 @@ public record Evidence(
   /** Whether any peer has long failed to reach this process. */
   public boolean isMissed() {
     return heard.values().stream().anyMatch(it -> it.missedMillis() >= UNREACHABLE_MILLIS);
+  }
+
+  /** Whether a peer has long failed to reach this process, and no broken link explains that. */
+  public boolean isSuspect() {
+    return isMissed() && anyFinds(Found.NOBODY, 0);
   }
 
   /** Whether the process must keep asking, even though it has a leader. */

@@ -32,9 +32,11 @@ public record Testimony(
     SELF,
     /** Another process that takes part in Raft with the same id. */
     TWIN,
-    /** The address refused the call, or what responded there is not this member. */
+    /** No process of this member responded, and the address does not lead to the asker either. */
     NOBODY,
-    /** The call got no response at all, which is no evidence. */
+    /**
+     * The call failed, but the asker has reached itself at the address, so the link is at fault.
+     */
     DROPPED,
     /** The peer cannot check: it is restarting, or has missed this node's addition or move. */
     UNCHECKED,

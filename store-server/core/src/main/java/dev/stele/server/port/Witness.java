@@ -14,14 +14,6 @@ public interface Witness {
    */
   record Participant(long id, LogPosition last) {}
 
-  /**
-   * The result of a call back.
-   *
-   * @param found the process that responds as the member
-   * @param isSilent whether the call got no response at all, not even a refusal
-   */
-  record Sighting(Optional<Participant> found, boolean isSilent) {}
-
   Participant own();
 
   /** A member of another Raft group has asked. It finds no witness here, and never campaigns. */
@@ -41,6 +33,7 @@ public interface Witness {
    *
    * @param asker the id of the process that asks
    * @param suspectAt where that process runs if it suspects that it is a copy; otherwise empty
+   * @return the process that responds there as {@code raftId}
    */
-  CompletableFuture<Sighting> callBack(String raftId, long asker, String suspectAt);
+  CompletableFuture<Optional<Participant>> callBack(String raftId, long asker, String suspectAt);
 }

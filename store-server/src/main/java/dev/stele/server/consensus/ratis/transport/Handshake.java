@@ -333,7 +333,6 @@ record Handshake(PeerIdentity identity, String group) {
     private @Nullable Parties parties;
     private boolean welcomed;
     private boolean isUnsupported;
-    private boolean hasTimedOut;
     private @Nullable Throwable failure;
 
     /**
@@ -382,7 +381,6 @@ record Handshake(PeerIdentity identity, String group) {
             if (extendsForTls && engine != null) {
               limitHandshake(context, false);
             } else {
-              hasTimedOut = true;
               Io.close(context.channel());
             }
           });
@@ -449,11 +447,6 @@ record Handshake(PeerIdentity identity, String group) {
     /** Whether the connection failed because the called node does not serve its purpose. */
     boolean isUnsupported() {
       return isUnsupported;
-    }
-
-    /** Whether this node closed the connection because the handshake took too long. */
-    boolean hasTimedOut() {
-      return hasTimedOut;
     }
 
     private boolean wantsTls(boolean offered) throws IOException {

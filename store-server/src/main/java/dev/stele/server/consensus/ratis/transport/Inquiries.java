@@ -47,10 +47,8 @@ public final class Inquiries {
   public record Answered(byte[] answer) implements Outcome {}
 
   public enum Unanswered implements Outcome {
-    /** No response came in time, or the address has no route or does not resolve. */
+    /** Nothing came from the address, or the process there is not the peer. */
     UNREACHABLE,
-    /** The address refused or closed the connection, or the process there is not the peer. */
-    REFUSED,
     /** The peer has responded on its Raft port, but not with an answer. */
     SILENT,
     /** The process at the address runs release 1.2.0, and was sent nothing. */

@@ -15,10 +15,8 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandler;
-import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.SimpleChannelInboundHandler;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -86,7 +84,7 @@ final class InquiryConnection implements Handshake.Caller {
         IDLE.toNanos(),
         () -> {
           if (nextCall == before) {
-            end(attempt, null, Unanswered.UNREACHABLE);
+            lost(attempt, null);
             forget.run();
           } else {
             endIfIdle();
@@ -123,7 +121,7 @@ final class InquiryConnection implements Handshake.Caller {
     boolean hasResponded = channel != null && contactNanos - askedNanos >= 0;
     asked.outcome().complete(hasResponded ? Unanswered.SILENT : Unanswered.UNREACHABLE);
     if (channel != null && settings.ticker().nanos() - contactNanos >= RECENT.toNanos()) {
-      end(attempt, null, Unanswered.UNREACHABLE);
+      lost(attempt, null);
     }
   }
 
@@ -135,7 +133,7 @@ final class InquiryConnection implements Handshake.Caller {
     try {
       threads.inquire(() -> resolve(begun));
     } catch (RejectedExecutionException e) {
-      end(begun, e, Unanswered.UNREACHABLE);
+      lost(begun, e);
     }
   }
 
@@ -145,16 +143,13 @@ final class InquiryConnection implements Handshake.Caller {
       InetSocketAddress address = HostPort.of(target.address()).resolve(LOOKUP);
       Io.later(threads.asking(), 0, () -> open(begun, address));
     } catch (IllegalArgumentException | IndexOutOfBoundsException malformed) {
-      Io.later(threads.asking(), 0, () -> end(begun, malformed, Unanswered.UNREACHABLE));
+      Io.later(threads.asking(), 0, () -> lost(begun, malformed));
     }
   }
 
   private void open(CallerHandshake begun, InetSocketAddress address) {
     if (address.isUnresolved()) {
-      end(
-          begun,
-          new UnknownHostException("cannot resolve " + address.getHostString()),
-          Unanswered.UNREACHABLE);
+      lost(begun, new UnknownHostException("cannot resolve " + address.getHostString()));
     } else if (begun == attempt) {
       ChannelFuture _ =
           threads
@@ -163,17 +158,10 @@ final class InquiryConnection implements Handshake.Caller {
               .connect(address)
               .addListener(done -> {
                 if (!done.isSuccess()) {
-                  end(begun, done.cause(), unconnected(done.cause()));
+                  lost(begun, done.cause());
                 }
               });
     }
-  }
-
-  /** Netty's timeout is also a {@link ConnectException}, but a missing route is not. */
-  private static Unanswered unconnected(Throwable why) {
-    return why instanceof ConnectException && !(why instanceof ConnectTimeoutException)
-        ? Unanswered.REFUSED
-        : Unanswered.UNREACHABLE;
   }
 
   @Override
@@ -212,10 +200,6 @@ final class InquiryConnection implements Handshake.Caller {
 
   @Override
   public void lost(@Nullable CallerHandshake by, @Nullable Throwable why) {
-    end(by, why, by != null && by.hasTimedOut() ? Unanswered.UNREACHABLE : Unanswered.REFUSED);
-  }
-
-  private void end(@Nullable CallerHandshake by, @Nullable Throwable why, Unanswered unanswered) {
     if (by == null || by != attempt) {
       return;
     }
@@ -232,7 +216,7 @@ final class InquiryConnection implements Handshake.Caller {
     }
     List<InFlight> failed = List.copyOf(inFlight.values());
     inFlight.clear();
-    Outcome outcome = by.isUnsupported() ? Unanswered.UNSUPPORTED : unanswered;
+    Outcome outcome = by.isUnsupported() ? Unanswered.UNSUPPORTED : Unanswered.UNREACHABLE;
     failed.forEach(asked -> asked.outcome().complete(outcome));
   }
 }
