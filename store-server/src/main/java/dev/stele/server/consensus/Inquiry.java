@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
+import com.google.common.net.HostAndPort;
+import com.google.common.net.InetAddresses;
 import dev.stele.server.consensus.ratis.ClusterConfiguration;
 import dev.stele.server.consensus.ratis.OwnEvidence;
 import dev.stele.server.consensus.ratis.RatisNode;
@@ -230,7 +232,8 @@ final class Inquiry implements Witness {
    * process. A clone's call fails or reaches the original, so only a broken link explains the miss.
    */
   private CompletableFuture<Boolean> reachesItself(CopyQuestions.Reply reply) {
-    if (reply.answer().flatMap(Answer::callBack).filter(it -> !it.responded()).isEmpty()) {
+    if (reply.answer().flatMap(Answer::callBack).filter(it -> !it.responded()).isEmpty()
+        || !isLiteral(parts.settings().self().raft())) {
       return CompletableFuture.completedFuture(false);
     }
     return CompletableFuture.completedFuture(self)
@@ -238,6 +241,11 @@ final class Inquiry implements Witness {
         .thenApply(
             own -> own.answer().filter(it -> it.status().log().process() == process).isPresent())
         .exceptionally(_ -> false);
+  }
+
+  /** A name proves nothing, because a cloned machine often resolves its host name to itself. */
+  static boolean isLiteral(String address) {
+    return InetAddresses.isInetAddress(HostAndPort.fromString(address).getHost());
   }
 
   private synchronized void ended(String peer, CopyQuestions.Reply reply, boolean reachesItself) {
