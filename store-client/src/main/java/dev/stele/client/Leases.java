@@ -52,9 +52,6 @@ public interface Leases {
    * cases, pass a {@code copy()} of the future, so that the client knows that your code may have
    * the lease.
    *
-   * <p>A caller that does not wait can still win a lease at the instant it becomes free. The waiter
-   * then gets LEASE_HELD early.
-   *
    * @param name without the kind, such as {@code controllers/scheduler}
    */
   CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options);

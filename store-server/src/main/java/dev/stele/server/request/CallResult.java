@@ -2,6 +2,7 @@
 package dev.stele.server.request;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -10,6 +11,11 @@ import java.util.concurrent.CompletableFuture;
  * @param <R> its response
  */
 public sealed interface CallResult<R> {
+  /** Whether this is an error with {@code reason}, of this node or of another. */
+  default boolean failedWith(Reason reason) {
+    return this instanceof Failed<R>(Failure failure) && failure.reason() == reason;
+  }
+
   /** A response. */
   record Given<R>(R message) implements CallResult<R> {}
 
@@ -24,7 +30,8 @@ public sealed interface CallResult<R> {
 
   /** An error of another node. The listener that forwarded the call passes it on unchanged. */
   non-sealed interface PassedFailure<R> extends CallResult<R> {
-    boolean isNotLeader();
+    @Override
+    boolean failedWith(Reason reason);
 
     String message();
   }

@@ -198,7 +198,7 @@ public final class LeaderCall<R> implements Runnable {
   private void leaderAnswered(CallResult<R> answer) {
     call.stages().enter(Stage.REPLY);
     if (answer instanceof CallResult.PassedFailure<R> refused
-        && refused.isNotLeader()
+        && refused.failedWith(Reason.NOT_LEADER)
         && mayResend()) {
       findLeaderAgain("the call was forwarded to a node that is no longer the leader");
     } else if (repeat == Repeat.READ && answer instanceof CallResult.Failed<R> lost) {

@@ -34,6 +34,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Acquisitions that wait. */
 @Tag("integration")
@@ -140,6 +142,31 @@ final class LeaseWaitTest {
             .release(ReleaseLeaseRequest.newBuilder().setLease(lease("a", 1)).build());
     assertThat(refused(waiting(patient("a", "me").setHeader(tagged(1)))).reason())
         .isEqualTo(Reason.LEASE_HELD);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void waiterWhoseTurnWasTakenKeepsItsPlace(boolean callsFollower) throws Exception {
+    try (TestNode follower = TestNode.formed("n2", node.address())) {
+      follower.standing = TestNode.following(Optional.of("n1"));
+      ListenableFuture<AcquireLeaseResponse> call =
+          waiting(
+              callsFollower ? follower : node,
+              acquire("a", "me").setWaitMillis(60_000).setWaitedMillis(7_000));
+      ScriptedLeases.Waiting first = next();
+      hold("a");
+      first.turn().complete(node.leases.yours());
+
+      await().until(() -> call.isDone() || !node.leases.line.isEmpty());
+      assertThat(call).isNotDone();
+      ScriptedLeases.Waiting second = next();
+      assertThat(second.waitedNanos()).isGreaterThan(7 * SECOND_NANOS);
+      var _ =
+          LeasesGrpc.newBlockingStub(node.channel())
+              .release(ReleaseLeaseRequest.newBuilder().setLease(lease("a", 1)).build());
+      second.turn().complete(node.leases.yours());
+      assertThat(answer(call).getToken()).isEqualTo(3);
+    }
   }
 
   @Test

@@ -246,7 +246,7 @@ public final class EtcdLeader {
   private static <R> Forwarded<R> retryIfUndecided(Forwarded<R> forwarded) {
     if (forwarded instanceof Forwarded.Answered<R> answered
         && answered.answer() instanceof PeerFailure<R> failed
-        && (failed.isNotLeader()
+        && (failed.failedWith(Reason.NOT_LEADER)
             || Reason.NO_QUORUM.name().equals(failed.trailers().get(StatusMapping.REASON)))) {
       return new Forwarded.NotSent<>(failed.message());
     }

@@ -10,8 +10,8 @@ import io.grpc.Status;
 public record PeerFailure<R>(Status status, Metadata trailers)
     implements CallResult.PassedFailure<R> {
   @Override
-  public boolean isNotLeader() {
-    return Reason.NOT_LEADER.name().equals(trailers.get(StatusMapping.REASON));
+  public boolean failedWith(Reason reason) {
+    return reason.name().equals(trailers.get(StatusMapping.REASON));
   }
 
   @Override
