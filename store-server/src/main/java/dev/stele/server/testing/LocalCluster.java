@@ -535,7 +535,7 @@ public final class LocalCluster implements AutoCloseable {
     links.values().forEach(ClientLink::close);
     // Ratis is slow to close while a peer is connected but unresponsive.
     IntStream.range(0, size()).filter(this::isPaused).forEach(this::kill);
-    // Closing also takes a second per node in any case, so all nodes close in parallel.
+    // Each node waits for its threads, so all nodes close in parallel.
     Executor ownThread = task -> new Thread(task, "stele-cluster-close").start();
     CompletableFuture<?> killed =
         CompletableFuture.allOf(

@@ -294,7 +294,12 @@ final class ConsensusNodeTest {
   @Test
   void aLeaderThatIsClosedLeavesNoThreads() throws Exception {
     Set<Thread> before = Thread.getAllStackTraces().keySet();
-    TestCluster cluster = new TestCluster.Plan(directory).nodes(1).start();
+    // Longer than this test waits, because the leader's thread sleeps for an election timeout.
+    TestCluster cluster =
+        new TestCluster.Plan(directory)
+            .nodes(1)
+            .settings(it -> it.withElectionTimeouts(Duration.ofSeconds(59), Duration.ofMinutes(1)))
+            .start();
     cluster.write(KEY, "blue");
     TestNode node = cluster.leader();
 

@@ -20,7 +20,7 @@ record RatisShutdown(RaftServer server, RaftServer.Division division) {
     FutureTask<Void> closed =
         new FutureTask<>(() -> {
           server.close();
-          endLateFollower();
+          endRoleThreads();
           return null;
         });
     // Ratis waits here for its own threads, and one of them may be stuck in a failing disk.
@@ -46,15 +46,16 @@ record RatisShutdown(RaftServer server, RaftServer.Division division) {
   /**
    * Ratis 3.3.0 closes without its lock, and stops the follower thread first. A node that becomes a
    * follower at that moment starts another thread, which would run forever and keep the node in
-   * memory.
+   * memory. And the thread of a stopped leader would sleep for the rest of an election timeout,
+   * which delays the node's stop by as much.
    */
-  private void endLateFollower() {
+  private void endRoleThreads() {
     synchronized (division) {
       ThreadGroup group = division.getThreadGroup();
       // Threads that start meanwhile must not crowd it out.
       Thread[] threads = new Thread[2 * group.activeCount() + 8];
       Arrays.stream(threads, 0, group.enumerate(threads))
-          .filter(thread -> thread.getName().endsWith("FollowerState"))
+          .filter(thread -> thread.getName().matches(".*(FollowerState|LeaderStateImpl)"))
           .forEach(Thread::interrupt);
     }
   }
