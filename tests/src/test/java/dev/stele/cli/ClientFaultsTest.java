@@ -26,18 +26,21 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The links, the external system and the schedule of stele-testing, with real clients. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class ClientFaultsTest {
-  @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(1).build();
+  @RegisterExtension final StoreExtension store = StoreExtension.nodes(1).build();
 
   private static final Duration MAX_WAIT = Duration.ofSeconds(30);
 
-  private final ClientLink a = STORE.link("a");
-  private final ClientLink b = STORE.link("b");
-  private final StoreClient faulty = connect(a);
-  private final StoreClient healthy = connect(b);
+  private ClientLink a;
+  private ClientLink b;
+  private StoreClient faulty;
+  private StoreClient healthy;
 
   private static StoreClient connect(ClientLink link) {
     return StoreClient.builder().endpoints(link.endpoints()).requestTimeout(MAX_WAIT).build();
@@ -45,12 +48,16 @@ final class ClientFaultsTest {
 
   @BeforeEach
   void openConnection() {
+    a = store.link("a");
+    b = store.link("b");
+    faulty = connect(a);
+    healthy = connect(b);
     put("first").join();
   }
 
   @AfterEach
   void close() {
-    STORE.heal();
+    store.heal();
     faulty.close();
     healthy.close();
   }
@@ -201,15 +208,15 @@ final class ClientFaultsTest {
   }
 
   private String failWhenTheNodeIsPaused(long seed) {
-    FaultSchedule schedule = STORE.faults(a).seed(seed).lasting(Duration.ZERO);
-    FaultSchedule.Action step = () -> assertFalse(STORE.cluster().isPaused(0), "paused!");
+    FaultSchedule schedule = store.faults(a).seed(seed).lasting(Duration.ZERO);
+    FaultSchedule.Action step = () -> assertFalse(store.cluster().isPaused(0), "paused!");
     return catchThrowable(() -> schedule.run(step, () -> {})).getMessage();
   }
 
   @Test
   void aScheduleFailsIfNoClientUsesALink() {
-    ClientLink unused = STORE.link("unused");
-    FaultSchedule schedule = STORE.faults(a, unused).lasting(Duration.ZERO);
+    ClientLink unused = store.link("unused");
+    FaultSchedule schedule = store.faults(a, unused).lasting(Duration.ZERO);
     FaultSchedule.Action step =
         () -> {
           CompletableFuture<?> ignored = put("used");
@@ -222,7 +229,7 @@ final class ClientFaultsTest {
   void aScheduleIsInconclusiveIfALeaseNeverFailsOver() throws InterruptedException {
     LeaseHandle lease =
         healthy.leases().acquire("own/lock", LeaseOptions.ttl(Duration.ofHours(1))).join();
-    FaultSchedule schedule = STORE.faults().lasting(Duration.ZERO);
+    FaultSchedule schedule = store.faults().lasting(Duration.ZERO);
     try {
       assertThatThrownBy(() -> schedule.run(() -> {}, () -> {}))
           .hasMessageContainingAll("inconclusive", "own/lock (TTL 3600 s)", "ignoringLeases");
@@ -235,7 +242,7 @@ final class ClientFaultsTest {
   @Test
   void aScheduleFailsIfTheFinalCheckNeverPasses() {
     FaultSchedule schedule =
-        STORE.faults().lasting(Duration.ZERO).recoveringWithin(Duration.ofMillis(300));
+        store.faults().lasting(Duration.ZERO).recoveringWithin(Duration.ofMillis(300));
     assertThatThrownBy(() -> schedule.run(() -> {}, () -> fail("never")))
         .hasMessageContainingAll("no recovery within 300 ms", "kill", "pause");
     assertThatThrownBy(() -> schedule.cycles(0)).hasMessageContaining("but is 0");

@@ -16,21 +16,24 @@ import java.time.Duration;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.LoggerFactory;
 
 /** A waiter logs an outage before its request of 30 s ends, and gets the lock afterwards. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class LockOutageTest {
-  @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(2).build();
+  @RegisterExtension final StoreExtension store = StoreExtension.nodes(2).build();
 
-  private final Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.client");
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+  private static final Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.client");
+  private static final ListAppender<ILoggingEvent> log = new ListAppender<>();
 
   enum Outage {
     SILENT_FROM_THE_START,
@@ -39,16 +42,16 @@ final class LockOutageTest {
     NO_NODE
   }
 
-  @BeforeEach
-  void captureLog() {
+  @BeforeAll
+  static void captureLog() {
     log.list = new CopyOnWriteArrayList<>();
     log.start();
     logger.setLevel(Level.WARN);
     logger.addAppender(log);
   }
 
-  @AfterEach
-  void restoreLog() {
+  @AfterAll
+  static void restoreLog() {
     logger.detachAppender(log);
     logger.setLevel(null);
   }
@@ -56,25 +59,25 @@ final class LockOutageTest {
   @ParameterizedTest
   @EnumSource
   void waiterLogsTheOutageOnce(Outage outage) throws Exception {
-    ClientLink link = STORE.link("waiter");
+    ClientLink link = store.link("waiter");
     try (StoreClient client = StoreClient.connect(link.endpoints())) {
       FencedLock lock = client.lock("locks/" + outage);
       if (outage == Outage.SILENT_FROM_THE_START) {
         link.cut();
       } else if (outage == Outage.SILENT_AFTER_A_RESET) {
         lock.hold().close();
-        STORE.kill(0);
-        STORE.kill(1);
+        store.kill(0);
+        store.kill(1);
         assertThat(client.leases().get("any")).failsWithin(Duration.ofMinutes(1));
         link.cut();
-        STORE.restart(0);
-        STORE.restart(1);
+        store.restart(0);
+        store.restart(1);
       } else {
         lock.hold().close();
-        int leader = STORE.leader();
-        STORE.kill(leader);
+        int leader = store.leader();
+        store.kill(leader);
         if (outage == Outage.NO_NODE) {
-          STORE.kill(1 - leader);
+          store.kill(1 - leader);
         }
       }
       FutureTask<Boolean> waiter =
@@ -83,16 +86,16 @@ final class LockOutageTest {
             return true;
           });
       new Thread(waiter).start();
-      await().atMost(Duration.ofSeconds(25)).until(() -> warnings() > 0);
-      STORE.mend();
+      await().atMost(Duration.ofSeconds(25)).until(() -> warnings(lock) > 0);
+      store.mend();
       assertThat(waiter.get(1, TimeUnit.MINUTES)).isTrue();
-      assertThat(warnings()).isOne();
+      assertThat(warnings(lock)).isOne();
     }
   }
 
-  private long warnings() {
+  private static long warnings(FencedLock lock) {
     return log.list.stream()
-        .filter(it -> it.getMessage().contains("cannot acquire the lock"))
+        .filter(it -> it.getMessage().contains("cannot acquire the " + lock))
         .count();
   }
 }

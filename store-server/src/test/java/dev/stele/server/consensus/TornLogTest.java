@@ -18,9 +18,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Starts nodes that were killed while they wrote the last record of their logs. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class TornLogTest {
   private static final int WRITES = 20;
 

@@ -23,20 +23,23 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Leases when the node that counts their time fails. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class LeaseFaultsTest {
   private static final long TTL_MILLIS = 4_000;
   private static final Duration SOON = Duration.ofSeconds(30);
 
-  @RegisterExtension private static final StoreExtension STORE = StoreExtension.nodes(3).build();
+  @RegisterExtension private final StoreExtension store = StoreExtension.nodes(3).build();
 
   private final List<RawLeases> leases = new ArrayList<>();
 
   @BeforeEach
   void connect() {
-    STORE.cluster().endpoints().forEach(endpoint -> leases.add(new RawLeases(endpoint)));
+    store.cluster().endpoints().forEach(endpoint -> leases.add(new RawLeases(endpoint)));
   }
 
   @AfterEach
@@ -71,11 +74,11 @@ final class LeaseFaultsTest {
 
   @Test
   void aLeaseThatIsRenewedOutlivesItsLeader() throws InterruptedException {
-    int old = STORE.leader();
+    int old = store.leader();
     long token = leases.get(old).acquire("killed", "a", TTL_MILLIS);
     try (Holder holder = new Holder(leases, old, "killed", token)) {
       await().atMost(SOON).until(() -> holder.renewals() > 2);
-      STORE.kill(old);
+      store.kill(old);
       renewedForTwoTtls(holder);
       assertThat(shownBy((old + 1) % 3, "killed").getToken()).isEqualTo(token);
     }
@@ -83,18 +86,18 @@ final class LeaseFaultsTest {
 
   @Test
   void renewedLeaseSurvivesAPartitionedLeader() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("cut", "a", TTL_MILLIS);
     try (Holder holder = new Holder(leases, old, "cut", token)) {
       await().atMost(SOON).until(() -> holder.renewals() > 2);
       ListenableFuture<AcquireLeaseResponse> atOld =
           leases.get(old).await(RawLeases.request("cut", "b", TTL_MILLIS));
-      STORE.isolate(old);
+      store.isolate(old);
       renewedForTwoTtls(holder);
       assertThat(shownBy(other, "cut").getToken()).isEqualTo(token);
       assertThat(atOld.isDone() && !isRefused(atOld)).as("the old leader gave it away").isFalse();
-      STORE.heal();
+      store.heal();
       renewedForTwoTtls(holder);
       assertThat(shownBy(old, "cut").getToken()).isEqualTo(token);
       atOld.cancel(true);
@@ -103,17 +106,17 @@ final class LeaseFaultsTest {
 
   @Test
   void holderBehindAPartitionedLeaderLosesItsLeaseAfterTheTtl() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("alone", "a", TTL_MILLIS);
     try (Holder holder = new Holder(List.of(leases.get(old)), 0, "alone", token)) {
       await().atMost(SOON).until(() -> holder.renewals() > 2);
-      STORE.isolate(old);
+      store.isolate(old);
       AcquireLeaseResponse next = acquiredOverFailures(other, "alone", "b");
       long acquiredNanos = System.nanoTime();
       assertThat(next.getToken()).isGreaterThan(token);
       // Once the holder has heard of its loss, no acknowledgement is left in flight.
-      STORE.heal();
+      store.heal();
       await().atMost(SOON).until(() -> !holder.lost().isEmpty());
       assertThat(Duration.ofNanos(acquiredNanos - holder.lastSentNanos()))
           .as("no renewal was acknowledged that reached into the next holding")
@@ -123,18 +126,18 @@ final class LeaseFaultsTest {
 
   @Test
   void holderAtOneFollowerKeepsItsLeaseThroughFailoverButNotPartition() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     int follower = (old + 1) % 3;
     long token = leases.get(follower).acquire("tunnel", "a", TTL_MILLIS);
     try (Holder holder = new Holder(List.of(leases.get(follower)), 0, "tunnel", token)) {
       await().atMost(SOON).until(() -> holder.renewals() > 2);
-      STORE.isolate(old);
-      await().atMost(SOON).until(() -> STORE.leader() != old);
+      store.isolate(old);
+      await().atMost(SOON).until(() -> store.leader() != old);
       long before = holder.renewals();
       await().atMost(SOON).until(() -> holder.renewals() > before + 2);
       assertThat(holder.lost()).isEmpty();
-      STORE.heal();
-      STORE.isolate(follower);
+      store.heal();
+      store.isolate(follower);
       AcquireLeaseResponse next = acquiredOverFailures(old, "tunnel", "b");
       assertThat(next.getToken()).isGreaterThan(token);
       assertThat(Duration.ofNanos(System.nanoTime() - holder.lastSentNanos()))
@@ -155,13 +158,13 @@ final class LeaseFaultsTest {
 
   @Test
   void aLeaseThatIsRenewedOutlivesALeaderThatIsPausedAndItsReturn() throws InterruptedException {
-    int old = STORE.leader();
+    int old = store.leader();
     long token = leases.get(old).acquire("paused", "a", TTL_MILLIS);
     try (Holder holder = new Holder(leases, old, "paused", token)) {
       await().atMost(SOON).until(() -> holder.renewals() > 2);
-      STORE.pause(old);
+      store.pause(old);
       renewedForTwoTtls(holder);
-      STORE.resume(old);
+      store.resume(old);
       renewedForTwoTtls(holder);
       assertThat(shownBy(old, "paused").getToken()).isEqualTo(token);
     }
@@ -169,14 +172,14 @@ final class LeaseFaultsTest {
 
   @Test
   void unrenewedLeaseLastsItsTtlUnderAnyLeader() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("orphan", "a", TTL_MILLIS);
     Holder holder = new Holder(leases, old, "orphan", token);
     await().atMost(SOON).until(() -> holder.renewals() > 2);
     holder.close();
     long lastNanos = holder.lastSentNanos();
-    STORE.kill(old);
+    store.kill(old);
     AcquireLeaseResponse next = acquiredOverFailures(other, "orphan", "b");
     assertThat(next.getToken()).isGreaterThan(token);
     // One change of the leader extends a lease by at most one TTL, and an election takes time.
@@ -206,14 +209,14 @@ final class LeaseFaultsTest {
 
   @Test
   void followerGivesUpWhatItForwardedToASilentLeader() throws Exception {
-    int leader = STORE.leader();
+    int leader = store.leader();
     RawLeases follower = leases.get((leader + 1) % 3);
     long token = follower.acquire("stranded", "a", 600_000);
     var waiting = follower.await(RawLeases.request("stranded", "b", TTL_MILLIS));
     await().atMost(SOON).until(() -> follower.waiters("stranded") == 1);
 
     // Not isolated: it would step down, and might still respond to the call in flight.
-    STORE.pause(leader);
+    store.pause(leader);
     assertThat(follower.renew("stranded", token).getTtlMillis()).isEqualTo(600_000);
     // Not the timeout of the connection, which comes many seconds later.
     assertThat(waiting)
@@ -224,7 +227,7 @@ final class LeaseFaultsTest {
 
   @Test
   void waitersKeepTheirOrderWhenTheLeaderIsKilled() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("queue", "a", TTL_MILLIS);
     try (Holder holder = new Holder(leases, old, "queue", token)) {
@@ -234,7 +237,7 @@ final class LeaseFaultsTest {
       ListenableFuture<AcquireLeaseResponse> second =
           leases.get(old).await(RawLeases.request("queue", "c", TTL_MILLIS));
       await().atMost(SOON).until(() -> leases.get(old).waiters("queue") == 2);
-      STORE.kill(old);
+      store.kill(old);
       assertThatThrownBy(() -> first.get(20, TimeUnit.SECONDS))
           .isInstanceOf(ExecutionException.class);
       assertThatThrownBy(() -> second.get(20, TimeUnit.SECONDS))
@@ -261,7 +264,7 @@ final class LeaseFaultsTest {
 
   @Test
   void aRetryAtTheNextLeaderGetsTheTokenOfTheFirstTryAtOnce() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     int other = (old + 1) % 3;
     // Nobody renews it, so it must outlast the test.
     AcquireLeaseRequest.Builder request =
@@ -274,7 +277,7 @@ final class LeaseFaultsTest {
                             .setSequence(1)
                             .setAcknowledgedBelow(1)));
     long token = leases.get(old).await(request).get(20, TimeUnit.SECONDS).getToken();
-    STORE.kill(old);
+    store.kill(old);
     assertThat(shownBy(other, "retried").getToken()).isEqualTo(token);
     AcquireLeaseResponse again = leases.get(other).await(request).get(20, TimeUnit.SECONDS);
     assertThat(again.getToken()).isEqualTo(token);
@@ -286,13 +289,13 @@ final class LeaseFaultsTest {
 
   @Test
   void stoppingLeaderRedirectsWaitersToItsSuccessor() throws Exception {
-    int old = STORE.leader();
+    int old = store.leader();
     long token = leases.get(old).acquire("stopped", "a", TTL_MILLIS);
     try (Holder holder = new Holder(leases, old, "stopped", token)) {
       ListenableFuture<AcquireLeaseResponse> waiting =
           leases.get(old).await(RawLeases.request("stopped", "b", TTL_MILLIS));
       await().atMost(SOON).until(() -> leases.get(old).waiters("stopped") == 1);
-      STORE.stop(old);
+      store.stop(old);
       assertThatThrownBy(() -> waiting.get(20, TimeUnit.SECONDS))
           .cause()
           .isInstanceOfSatisfying(

@@ -42,9 +42,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** etcd's runbooks, with the real etcdctl, on nodes of {@code stele etcd serve}. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class EtcdServeTest {
   /** Each line is a certificate and the arguments of etcdctl. */
   private static final String PROVISIONING =

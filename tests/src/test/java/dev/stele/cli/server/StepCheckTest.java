@@ -33,9 +33,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code stele doctor --before} with other protocols, relays, and callers that may not use it. */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class StepCheckTest {
   private LocalCluster cluster;
   private TlsFiles admin;
