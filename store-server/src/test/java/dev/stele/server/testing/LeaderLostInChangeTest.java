@@ -77,25 +77,17 @@ final class LeaderLostInChangeTest {
   }
 
   @RepeatedTest(5)
-  void againAndAgain() throws InterruptedException {
-    beforeAnybodyElseHasTheFirstEntry();
-    firstEntryIsOnAllNodesAndTheSecondOnlyOnTheLeader();
-    whenAllButTheLearnerHaveTheFirstEntry();
-    whenOneOtherHasTheSecondEntry();
-  }
-
-  @Test
   void beforeAnybodyElseHasTheFirstEntry() throws InterruptedException {
     loseLeader((node, entry) -> entry != Entry.BOTH, 3);
   }
 
-  @Test
+  @RepeatedTest(5)
   void firstEntryIsOnAllNodesAndTheSecondOnlyOnTheLeader() throws InterruptedException {
     loseLeader(ALL_BUT_THE_SECOND, 3);
   }
 
   /** The learner can't stand for election, so the next leader is one that knows it in two roles. */
-  @Test
+  @RepeatedTest(5)
   void whenAllButTheLearnerHaveTheFirstEntry() throws InterruptedException {
     int learner = cluster.size();
     loseLeader(
@@ -116,7 +108,7 @@ final class LeaderLostInChangeTest {
     }
   }
 
-  @Test
+  @RepeatedTest(5)
   void whenOneOtherHasTheSecondEntry() throws InterruptedException {
     AtomicInteger first = new AtomicInteger(-1);
     loseLeader(

@@ -34,7 +34,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
@@ -127,15 +126,6 @@ final class LeaseIntentTest {
         : name;
   }
 
-  /** A sample that has every request and every way to abandon one. */
-  @TestFactory
-  Stream<DynamicTest> anAbandonedRequestKeepsNothing() {
-    List<DynamicTest> all = everyAbandonedRequestKeepsNothing().toList();
-    int requests = Scenarios.REQUESTS.size();
-    return IntStream.range(0, Math.max(requests, WAYS_TO_ABANDON.size()))
-        .mapToObj(i -> all.get(i % WAYS_TO_ABANDON.size() * requests + i % requests));
-  }
-
   @TestFactory
   Stream<DynamicTest> everyAbandonedRequestKeepsNothing() {
     return WAYS_TO_ABANDON.entrySet().stream()
@@ -200,23 +190,15 @@ final class LeaseIntentTest {
     }
   }
 
-  /** A sample: the handles, and the client with an elector or a lease. */
-  @TestFactory
-  Stream<DynamicTest> closingReleases() {
-    Map<String, Closing> sample = new TreeMap<>(Scenarios.CLOSINGS);
-    sample.keySet().removeIf(name -> !name.matches(".*Handle.close|.* with an? (elector|lease)"));
-    return closing(sample, true);
-  }
-
   @TestFactory
   Stream<DynamicTest> everyClosingReleases() {
-    return Stream.concat(closing(Scenarios.CLOSINGS, false), closing(Scenarios.CLOSINGS, true));
+    return Stream.concat(closing(false), closing(true));
   }
 
   /** The client is closed right afterwards, as in try-with-resources. */
-  private static Stream<DynamicTest> closing(Map<String, Closing> owners, boolean interrupted) {
+  private static Stream<DynamicTest> closing(boolean interrupted) {
     return each(
-        owners,
+        Scenarios.CLOSINGS,
         interrupted ? "on an interrupted thread" : "normally",
         (scene, closing) -> {
           AutoCloseable owner = closing.open(scene);
