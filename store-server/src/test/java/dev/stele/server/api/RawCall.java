@@ -102,7 +102,8 @@ final class RawCall {
             method.toBuilder(BYTES, BYTES)
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
                 .build(),
-            CallOptions.DEFAULT.withDeadlineAfter(10, TimeUnit.SECONDS));
+            // Hashing a password takes seconds of CPU time.
+            CallOptions.DEFAULT.withDeadlineAfter(30, TimeUnit.SECONDS));
     call.start(new Listener(method, heard), new Metadata());
     call.request(2);
     call.sendMessage(request);

@@ -33,7 +33,7 @@ final class LevelRaiseTest {
     try (LocalCluster cluster = heldAt(1, 1);
         StoreClient client = PatientClient.connect(cluster)) {
       awaitCause(cluster, "level 1 of 9", "node n0 supports levels up to 1", "max-feature-level");
-      assertThat(stele(cluster, "cluster level --raise")).endsWith("exit code 1");
+      assertThat(once(cluster, "cluster level --raise")).endsWith("exit code 1");
 
       cluster.stop(0);
       cluster.restart(0, MaxLevel.NONE);
@@ -41,7 +41,7 @@ final class LevelRaiseTest {
 
       assertThat(status(client).featureLevel()).isEqualTo(HIGHEST);
       assertThat(status(client).nodes().getFirst().alarms()).isEmpty();
-      assertThat(stele(cluster, "cluster level --raise")).endsWith("exit code 0");
+      succeed(cluster, "cluster level --raise");
       assertThat(client.cluster().raiseFeatureLevel(2).join())
           .as("a script that raises the level step by step")
           .isEqualTo(HIGHEST);
@@ -92,7 +92,7 @@ final class LevelRaiseTest {
       cluster.restart(2, MaxLevel.NONE);
       await().until(() -> status(client).featureLevel() == HIGHEST);
       await().untilAsserted(() -> assertThat(stele(cluster, "hash")).endsWith("exit code 0"));
-      assertThat(stele(cluster, "cluster status")).doesNotContain("FEATURE_LEVEL");
+      assertThat(once(cluster, "cluster status")).doesNotContain("FEATURE_LEVEL");
     }
   }
 
@@ -114,7 +114,7 @@ final class LevelRaiseTest {
       assertThat(LocalRelay.read(client, "stele-auth/mode", ReadMode.linearizable()))
           .isEqualTo("enforce");
       awaitQuietLog(client);
-      assertThat(stele(cluster, "export stele-auth/")).contains("enforce", "not a permission");
+      assertThat(once(cluster, "export stele-auth/")).contains("enforce", "not a permission");
       succeed(cluster, "delete stele-auth/ --prefix");
       succeed(cluster, "kind delete stele-auth");
 
@@ -156,7 +156,12 @@ final class LevelRaiseTest {
   }
 
   private static void succeed(LocalCluster cluster, String command) {
-    assertThat(stele(cluster, command + " --timeout 30s")).endsWith("exit code 0");
+    assertThat(once(cluster, command)).endsWith("exit code 0");
+  }
+
+  /** A command that is not repeated needs more than the default timeout on a busy machine. */
+  private static String once(LocalCluster cluster, String command) {
+    return stele(cluster, command + " --timeout 30s");
   }
 
   private static String stele(LocalCluster cluster, String command) {
