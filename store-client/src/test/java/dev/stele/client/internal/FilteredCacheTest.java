@@ -178,7 +178,7 @@ final class FilteredCacheTest {
   }
 
   @Test
-  void whatCannotBeFilteredIsRefused() throws Exception {
+  void cachesRefuseOverlappingOrTooManyFiltersAndFilteredSnapshots() throws Exception {
     InformerBuilder informer = client.informer().select(X, "a", MINE);
     assertThatThrownBy(() -> informer.select(X, "")).hasMessageContaining("overlap");
     for (int i = 1; i < InformerBuilder.MAX_FILTERS; i++) {
