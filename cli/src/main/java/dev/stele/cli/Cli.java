@@ -45,8 +45,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.util.List;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -101,15 +99,11 @@ public final class Cli {
 
   /** Runs one command and returns its exit code. */
   public static int run(Terminal terminal, String... args) {
-    Callable<Integer> plain = plain(terminal, args);
-    if (plain != null) {
-      return PlainArguments.run(plain, errors(terminal, args));
+    if (args.length == 3 && String.join(" ", args).matches("etcd serve --?version")) {
+      // Deployers parse the first line.
+      terminal.out().println("etcd Version: " + EtcdHeaders.VERSION);
+      return run(terminal, "--version");
     }
-    return runParsed(terminal, args);
-  }
-
-  /** The same, always with picocli. */
-  static int runParsed(Terminal terminal, String[] args) {
     CommandLine parser = parser(terminal, args);
     Aliases.adjustHelp(parser, args);
     ErrorReport errors = errors(terminal, args);
@@ -125,7 +119,7 @@ public final class Cli {
     return CommandRunner.equip(terminal, selectable(Aliases.expand(args)));
   }
 
-  static ErrorReport errors(Terminal terminal, String... args) {
+  private static ErrorReport errors(Terminal terminal, String... args) {
     List<String> expanded = List.of(Aliases.expand(args));
     // These take etcd's own flags, or are not typed by hand.
     if (args.length == 0 || args[0].equals("etcd") || args[0].equals("server")) {
@@ -159,39 +153,6 @@ public final class Cli {
     return bytes.toString(UTF_8);
   }
 
-  /** The parsed command, if its arguments can be parsed without picocli; otherwise null. */
-  static @Nullable Callable<Integer> plain(Terminal terminal, String... typed) {
-    String[] args = Aliases.expand(typed);
-    if (args.length == 1 && args[0].equals("--version")) {
-      return () -> {
-        terminal.out().println(ProgramVersion.text());
-        return ExitCode.OK;
-      };
-    }
-    if (args.length == 3 && String.join(" ", args).matches("etcd serve --?version")) {
-      return () -> {
-        // Deployers parse the first line.
-        terminal.out().println("etcd Version: " + EtcdHeaders.VERSION);
-        terminal.out().println(ProgramVersion.text());
-        return ExitCode.OK;
-      };
-    }
-    StoreCommand command =
-        switch (args.length == 0 ? "" : args[0]) {
-          case "get" -> new GetCommand();
-          case "list" -> new ListCommand();
-          case "put" -> new PutCommand();
-          default -> null;
-        };
-    if (command == null) {
-      return null;
-    }
-    command.attach(terminal);
-    PlainArguments given = PlainArguments.of(args);
-    command.take(given);
-    return given.areTaken() ? command : null;
-  }
-
   /** All commands. */
   public static CommandLine commands(Terminal terminal) {
     return CommandRunner.equip(terminal, below(NAMES));
@@ -202,6 +163,9 @@ public final class Cli {
    * second.
    */
   static CommandLine selectable(String... args) {
+    if (args.length == 1 && args[0].equals("--version")) {
+      return below(List.of());
+    }
     boolean known = args.length > 0 && NAMES.contains(args[0]) && !args[0].equals("help");
     return below(known ? List.of(args[0]) : NAMES);
   }

@@ -74,22 +74,20 @@ public final class CommandRunner {
    * @param commands supplies all commands, each below {@link #root}
    */
   public static void main(String[] args, Function<Terminal, CommandLine> commands) {
-    main(args, (terminal, given) -> run(terminal, commands, given));
+    System.exit(exitCode(args, (terminal, given) -> run(terminal, commands, given)));
   }
 
-  /** The same, where {@code command} returns the exit code. */
-  static void main(String[] args, BiFunction<Terminal, String[], Integer> command) {
+  /** Runs {@code command} with this process's terminal and arguments. */
+  static int exitCode(String[] args, BiFunction<Terminal, String[], Integer> command) {
     boolean runsNode = String.join(" ", args).matches("(?s)(server|etcd serve)( .*)?");
     // gRPC logs here; the server bridges it to its own log.
     ROOT_LOG.setLevel(runsNode ? Level.WARNING : Level.OFF);
     Terminal terminal = Terminal.system();
-    int code;
     try {
-      code = command.apply(terminal, GivenArguments.of(args));
+      return command.apply(terminal, GivenArguments.of(args));
     } catch (CliException unreadable) {
-      code = new ErrorReport(terminal, List.of(args)).report(unreadable);
+      return new ErrorReport(terminal, List.of(args)).report(unreadable);
     }
-    System.exit(code);
   }
 
   /** Runs one command and returns its exit code. */

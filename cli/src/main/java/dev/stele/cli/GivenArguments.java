@@ -95,7 +95,7 @@ final class GivenArguments {
   }
 
   /** Whether every JVM decodes them the same way. */
-  static boolean areAscii(String... arguments) {
+  private static boolean areAscii(String... arguments) {
     for (String argument : arguments) {
       if (!StandardCharsets.US_ASCII.newEncoder().canEncode(argument)) {
         return false;

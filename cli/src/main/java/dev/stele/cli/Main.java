@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
+import java.util.Set;
 
 /** The process {@code stele}. */
 public final class Main {
+  /** Commands that log nothing and register no shutdown hook. */
+  private static final Set<String> BRIEF = Set.of("get", "list", "ls", "put", "--version");
+
   private Main() {}
 
   /** Runs one command and ends the process with its exit code. */
@@ -13,22 +15,17 @@ public final class Main {
     if (Platform.IS_WINDOWS && Platform.hasConsole()) {
       System.getProperties().putIfAbsent("stele.output-is-terminal", "true");
     }
-    Terminal terminal = Terminal.system();
-    Callable<Integer> plain = plain(terminal, args);
-    if (plain != null) {
+    // The logging libraries and System.exit each search every jar for a logger, which would add a
+    // tenth to such a command.
+    boolean isBrief = args.length > 0 && BRIEF.contains(args[0]);
+    if (isBrief) {
       silenceLibraries();
-      // All output is written, and nothing waits for the exit. System.exit searches every library
-      // on the class path for a logger, which takes 0.1 s.
-      Runtime.getRuntime().halt(PlainArguments.run(plain, Cli.errors(terminal, args)));
     }
-    CommandRunner.main(args, Cli::runParsed);
-  }
-
-  /**
-   * The parsed command, if every JVM decodes the arguments alike and no parser library is needed.
-   */
-  static @Nullable Callable<Integer> plain(Terminal terminal, String... args) {
-    return GivenArguments.areAscii(args) ? Cli.plain(terminal, args) : null;
+    int code = CommandRunner.exitCode(args, Cli::run);
+    if (isBrief) {
+      Runtime.getRuntime().halt(code);
+    }
+    System.exit(code);
   }
 
   /** Disables library logging, which is of no use in a short command. */

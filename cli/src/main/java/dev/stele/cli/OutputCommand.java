@@ -10,11 +10,6 @@ import tools.jackson.databind.JsonNode;
 public abstract class OutputCommand extends CliCommand {
   @Mixin private OutputOption output = new OutputOption();
 
-  /** Consumes the arguments that it recognizes, for commands that are parsed without picocli. */
-  protected void take(PlainArguments given) {
-    output.take(given);
-  }
-
   protected final boolean isJson() {
     return output.isJson();
   }

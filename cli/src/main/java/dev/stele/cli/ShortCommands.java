@@ -16,7 +16,6 @@ import dev.stele.client.Watch;
 import dev.stele.client.kind.DesiredState;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -44,15 +43,11 @@ public final class ShortCommands {
   /** Exits with the exit code of {@code stele --help}. */
   public static void main(String[] none) throws InterruptedException {
     Terminal terminal = Terminal.system();
+    Main.silenceLibraries();
+    // Tells the rehearsal to stop its nodes, so that both JVMs write their archives at once.
+    Runtime.getRuntime().addShutdownHook(new Thread(System.out::close));
     for (String command : COMMANDS) {
-      String[] args = command.split(" ");
-      Callable<Integer> plain = Main.plain(terminal, args);
-      if (plain != null) {
-        Main.silenceLibraries();
-        PlainArguments.run(plain, Cli.errors(terminal, args));
-      } else {
-        Cli.runParsed(terminal, args);
-      }
+      Cli.run(terminal, command.split(" "));
     }
     try (StoreClient store = StoreClient.connect(System.getenv(Target.ENDPOINTS_VARIABLE))) {
       actAsAController(store);

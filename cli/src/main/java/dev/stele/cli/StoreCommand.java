@@ -36,12 +36,6 @@ public abstract class StoreCommand extends OutputCommand {
     return options.open(terminal());
   }
 
-  @Override
-  protected void take(PlainArguments given) {
-    super.take(given);
-    store.take(given);
-  }
-
   /** Checks the arguments and reads files, before the client connects. */
   protected void prepare() throws Exception {}
 

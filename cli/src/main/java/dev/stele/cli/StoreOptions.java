@@ -44,20 +44,6 @@ public final class StoreOptions {
 
   private @Nullable ClientFiles opened;
 
-  void take(PlainArguments given) {
-    endpoints = given.value("--endpoints");
-    context = given.value("--context");
-    tls.take(given);
-    String limit = given.value("--timeout");
-    if (limit != null) {
-      try {
-        timeout = Durations.parse(limit);
-      } catch (IllegalArgumentException otherForm) {
-        given.only(false);
-      }
-    }
-  }
-
   /** Opens a client. */
   public StoreClient open(Terminal terminal) {
     return open(terminal, target(terminal));

@@ -81,11 +81,4 @@ public final class TlsOptions {
   private static Optional<String> option(String name, @Nullable String value) {
     return Optional.ofNullable(value).map(given -> name + "=" + given);
   }
-
-  void take(PlainArguments given) {
-    ca = given.value("--ca");
-    cert = given.value("--cert");
-    key = given.value("--cert-key");
-    token = given.value("--token-file");
-  }
 }

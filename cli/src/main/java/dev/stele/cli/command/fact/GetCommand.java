@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Moment;
-import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
@@ -61,15 +60,6 @@ public final class GetCommand extends StoreCommand {
       names = "--value",
       description = "Write only the value, as 'put' took it: for a config, its document.")
   private boolean value;
-
-  @Override
-  protected void take(PlainArguments given) {
-    super.take(given);
-    key = given.word();
-    read.take(given);
-    raw = given.flag("--raw");
-    value = given.flag("--value");
-  }
 
   @Override
   protected void prepare() {

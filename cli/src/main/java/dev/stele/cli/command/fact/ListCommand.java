@@ -3,7 +3,6 @@ package dev.stele.cli.command.fact;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
@@ -78,15 +77,6 @@ public final class ListCommand extends StoreCommand {
   private final List<String> absentFields = new ArrayList<>();
 
   private long shown;
-
-  @Override
-  protected void take(PlainArguments given) {
-    super.take(given);
-    prefix = given.wordOrNothing();
-    read.take(given);
-    limit = given.number("--limit");
-    keysOnly = given.flag("--keys-only");
-  }
 
   @Override
   protected void prepare() {

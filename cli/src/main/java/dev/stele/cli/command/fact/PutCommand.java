@@ -3,7 +3,6 @@ package dev.stele.cli.command.fact;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
-import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.auth.AccessWarnings;
@@ -142,24 +141,6 @@ public final class PutCommand extends StoreCommand {
 
     @Option(names = "--if-absent", description = "Only if the fact does not exist.")
     private boolean absent;
-  }
-
-  @Override
-  protected void take(PlainArguments given) {
-    super.take(given);
-    key = given.word();
-    body.json = given.value("--json");
-    body.file = given.value("--file");
-    Long replicas = given.number("--replicas");
-    body.replicas = replicas == null ? null : replicas.intValue();
-    String word = given.wordOrNothing();
-    value = word.isEmpty() ? null : word;
-    given.only(hasOneValue());
-    Condition only = new Condition();
-    only.revision = given.number("--if-revision");
-    only.absent = given.flag("--if-absent");
-    given.only(only.revision == null || !only.absent);
-    condition = only.revision == null && !only.absent ? null : only;
   }
 
   private boolean hasOneValue() {

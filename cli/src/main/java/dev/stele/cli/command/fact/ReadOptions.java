@@ -2,7 +2,6 @@
 package dev.stele.cli.command.fact;
 
 import dev.stele.cli.Moment;
-import dev.stele.cli.PlainArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
@@ -35,16 +34,6 @@ final class ReadOptions {
             "Read from any node without a quorum check, and report how stale the result"
                 + " may be.")
     private boolean local;
-  }
-
-  void take(PlainArguments given) {
-    Choice one = new Choice();
-    one.at = given.value("--at");
-    one.atLeast = given.number("--at-least");
-    one.local = given.flag("--local");
-    int chosen = (one.at == null ? 0 : 1) + (one.atLeast == null ? 0 : 1) + (one.local ? 1 : 0);
-    given.only(chosen <= 1);
-    choice = chosen == 0 ? null : one;
   }
 
   /** Call it once: it resolves a time, and prints the revision. */
