@@ -284,6 +284,22 @@
                   </arguments>
                 </configuration>
               </execution>
+              <execution>
+                <id>class-archives</id>
+                <phase>prepare-package</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>${project.basedir}/src/main/runtime/archive-classes</executable>
+                  <arguments>
+                    <argument>${project.build.directory}/trained</argument>
+                    <argument>${project.build.directory}/${platform}</argument>
+                    <argument>${project.build.directory}/runtime</argument>
+                    <argument>${project.build.outputTimestamp}</argument>
+                  </arguments>
+                </configuration>
+              </execution>
             </executions>
           </plugin>
           <plugin>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- With a Java runtime of its own, and the native libraries of this one system. -->
+<!-- With a Java runtime of its own, its class archives, and the native libraries of this one system. -->
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
           xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 http://maven.apache.org/xsd/assembly-2.2.0.xsd">
   <id>linux</id>
@@ -38,6 +38,16 @@
         <include>lib/jexec</include>
       </includes>
       <fileMode>0755</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
+    <!-- Last, so that they are not older than the jars even if tar restores no times. -->
+    <fileSet>
+      <directory>${project.build.directory}/trained/archives</directory>
+      <outputDirectory>archives</outputDirectory>
+      <excludes>
+        <exclude>lock</exclude>
+      </excludes>
+      <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>
     </fileSet>
   </fileSets>

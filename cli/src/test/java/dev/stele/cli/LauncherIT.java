@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The source tree's launcher and the installed one, with scripts in place of the JVM and Maven. */
 @DisabledOnOs(value = OS.WINDOWS, disabledReason = "the launcher needs bash")
@@ -89,30 +91,74 @@ final class LauncherIT {
   }
 
   @Test
-  void installedLauncherArchivesClassesOnceEvenIfReadOnly() throws Exception {
-    write("home/lib/stele-cli-1.jar", "");
-    date("home/lib/stele-cli-1.jar", 1_000);
-    Files.createDirectories(folder.resolve("home/bin"));
-    Files.copy(LAUNCHER, folder.resolve("home/bin/stele"));
-    copy("home", "read-only");
-    // Root may write to any folder, but not into a file as if it were one.
-    write("read-only/archives", "");
-    for (String home : List.of("home", "read-only")) {
-      Files.deleteIfExists(folder.resolve("builds.archives"));
-      for (int start = 0; start < 2; start++) {
-        assertThat(run(home + "/bin/stele", "C.UTF-8", "get"))
-            .containsPattern("-XX:SharedArchiveFile=.*/cds-25.0.1.jsa");
-      }
-      assertThat(folder.resolve("builds.archives")).as(home).hasContent("archive");
+  void installedLauncherArchivesClassesOnlyOnRequest() throws Exception {
+    install("home");
+    for (String command : List.of("get", "dev", "server")) {
+      assertThat(run("home/bin/stele", "C", command)).doesNotContain("-XX:SharedArchiveFile=");
     }
-    assertThat(folder.resolve("home/archives/server-25.0.1.jsa")).exists();
-    run("home/bin/stele", "C.UTF-8", "--archive-classes");
-    assertThat(Files.readString(folder.resolve("builds.archives")).lines()).hasSize(2);
+    assertThat(folder.resolve("home/archives")).doesNotExist();
 
-    write("jdk/release", "JAVA_VERSION=\"25.0.2\"\n");
-    assertThat(run("home/bin/stele", "C.UTF-8", "get"))
-        .containsPattern("-XX:SharedArchiveFile=.*/cds-25.0.2.jsa");
-    assertThat(folder.resolve("home/archives/cds-25.0.2.jsa")).hasContent("linked");
+    run("home/bin/stele", "C", "--archive-classes");
+    assertThat(folder.resolve("home/archives/cds-25.0.1.jsa")).hasContent("linked");
+    assertThat(run("home/bin/stele", "C", "get")).contains("/archives/cds-25.0.1.jsa");
+  }
+
+  @Test
+  void aMovedInstallationKeepsItsArchives() throws Exception {
+    install("home");
+    run("home/bin/stele", "C", "--archive-classes");
+    Path archives =
+        Files.move(folder.resolve("home"), folder.resolve("a place"))
+            .toRealPath()
+            .resolve("archives");
+
+    assertThat(run("a place/bin/stele", "C.UTF-8", "server").lines())
+        .contains(
+            "-XX:SharedArchiveFile=%s/server-25.0.1.jsa:%s/cluster-25.0.1.jsa"
+                .formatted(archives, archives));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    // An unpacked jar has the time of its build, which can precede the archives'.
+    "home/lib/library.jar, a patch, 1000",
+    "home/lib/stele-cli-2.jar, '', 1000",
+    "home/lib/library.jar, '', -1000",
+    "jdk/lib/modules, another build, 1000",
+    "jdk/release, JAVA_VERSION=25.0.2, 1000"
+  })
+  void archivesOfOtherClassesAreNotUsed(String file, String content, long secondsAgo)
+      throws Exception {
+    install("home");
+    run("home/bin/stele", "C", "--archive-classes");
+    write(file, content.isEmpty() ? "" : content + "\n");
+    date(file, secondsAgo);
+
+    for (String command : List.of("get", "server")) {
+      assertThat(run("home/bin/stele", "C", command)).doesNotContain("-XX:SharedArchiveFile=");
+    }
+  }
+
+  @Test
+  void failedArchivingIsReportedAndLeavesNoArchiveInUse() throws Exception {
+    install("home");
+    run("home/bin/stele", "C", "--archive-classes");
+    script("jdk/bin/java", "echo \"$@\"; [[ $* != *rehearse* ]] || { echo 'no space'; exit 1; }");
+
+    assertThat(start("home/bin/stele", "C", "--archive-classes").waitFor()).isEqualTo(1);
+    assertThat(said()).contains("no space", "could not archive classes");
+    assertThat(run("home/bin/stele", "C", "get")).doesNotContain("-XX:SharedArchiveFile=");
+  }
+
+  @Test
+  void archivingNamesTheDirectoryThatItCannotWrite() throws Exception {
+    install("home");
+    // Root may write to any folder, but not into a file as if it were one.
+    write("home/archives", "");
+
+    assertThat(start("home/bin/stele", "C", "--archive-classes").waitFor())
+        .isEqualTo(ExitCode.USAGE);
+    assertThat(said()).contains("cannot write to " + folder.toRealPath().resolve("home/archives"));
   }
 
   @Test
@@ -121,21 +167,6 @@ final class LauncherIT {
     assertThat(run("tree/stele", "C", "dev")).contains("-XX:SharedArchiveFile=");
     editAfterTheBuild("class A { int b; }");
     assertThat(run("tree/stele", "C", "get")).doesNotContain("-XX:SharedArchiveFile=");
-  }
-
-  @Test
-  void anUpgradeInPlaceDoesNotUseTheOldCacheEvenIfArchivingFails() throws Exception {
-    write("lib/stele-cli-1.jar", "");
-    date("lib/stele-cli-1.jar", 1_000);
-    Files.createDirectories(folder.resolve("bin"));
-    Files.copy(LAUNCHER, folder.resolve("bin/stele"));
-    assertThat(run("bin/stele", "C", "get")).contains("-XX:SharedArchiveFile=");
-
-    // An unpacked jar has the time of its build, which can precede the cache's.
-    Files.move(folder.resolve("lib/stele-cli-1.jar"), folder.resolve("lib/stele-cli-2.jar"));
-    script("jdk/bin/java", "echo \"$@\"");
-    assertThat(run("bin/stele", "C", "get")).doesNotContain("-XX:SharedArchiveFile=");
-    assertThat(said()).contains("archiving classes");
   }
 
   @Test
@@ -299,6 +330,12 @@ final class LauncherIT {
     }
   }
 
+  private void install(String home) throws IOException {
+    write(home + "/lib/stele-cli-1.jar", "");
+    write(home + "/lib/library.jar", "");
+    Files.copy(LAUNCHER, Files.createDirectories(folder.resolve(home + "/bin")).resolve("stele"));
+  }
+
   private void makeTree(String tree) throws IOException {
     write(tree + "/pom.xml", "<project/>");
     for (String module : MODULES) {
@@ -373,7 +410,6 @@ final class LauncherIT {
     variables.remove("LC_CTYPE");
     variables.put("LC_ALL", locale);
     variables.put("STELE_JAVA", folder.resolve("jdk/bin/java").toString());
-    variables.put("XDG_CACHE_HOME", folder.resolve("cache").toString());
     variables.put("BUILDS", folder.resolve("builds").toString());
     variables.put("LIBRARY", folder.resolve("library.jar").toString());
     variables.put("PATH", folder + ":" + variables.get("PATH"));

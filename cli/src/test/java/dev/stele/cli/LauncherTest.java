@@ -12,6 +12,8 @@ import java.security.MessageDigest;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 import javax.crypto.Cipher;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Tag;
@@ -79,22 +81,43 @@ final class LauncherTest {
 
   @Test
   void nodeCompilesCryptographyWithC2AndTheRestWithC1() throws Exception {
-    installDirectives();
-    ProcessBuilder jvm = new ProcessBuilder(System.getProperty("java.home") + "/bin/java");
-    jvm.command().addAll(flags("server").stream().takeWhile(flag -> !flag.equals("-cp")).toList());
-    jvm.command().addAll(List.of("-Xbatch", "-XX:+PrintCompilation", "-cp", "target/test-classes"));
-    jvm.command().add(Encryption.class.getName());
-    Process process = jvm.redirectErrorStream(true).start();
-    String log = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-
-    assertThat(process.waitFor()).isZero();
-    List<String> compiled = log.lines().toList();
+    List<String> compiled = compilations(Encryption.class).lines().toList();
     assertThat(compiled)
         .anyMatch(line -> line.matches(".* b +4 +com.sun.crypto.provider.GHASH::.*"));
     assertThat(compiled).anyMatch(line -> line.matches(".* b +4 +.*SHA2::implCompress .*"));
     assertThat(compiled).anyMatch(line -> line.matches(".* b +1 +java.lang.String::hashCode .*"));
     assertThat(compiled)
         .noneMatch(line -> line.matches(".* b +[234] +java.lang.String::hashCode .*"));
+  }
+
+  @Test
+  void nodeCompilesRequestCodeEarlierThanStartupCode() throws Exception {
+    assertThat(compilations(FewCalls.class))
+        .contains("java.util.concurrent.CompletableFuture::complete ")
+        .doesNotContain("java.util.regex.Pattern::quote ");
+  }
+
+  /** The JVM's log of what it compiles when it runs {@code main} with a node's flags. */
+  private String compilations(Class<?> main) throws IOException, InterruptedException {
+    installDirectives();
+    ProcessBuilder jvm = new ProcessBuilder(System.getProperty("java.home") + "/bin/java");
+    jvm.command().addAll(flags("server").stream().takeWhile(flag -> !flag.equals("-cp")).toList());
+    jvm.command().addAll(List.of("-Xbatch", "-XX:+PrintCompilation", "-cp", "target/test-classes"));
+    jvm.command().add(main.getName());
+    Process process = jvm.redirectErrorStream(true).start();
+    String log = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+
+    assertThat(process.waitFor()).isZero();
+    return log;
+  }
+
+  /** Calls a method of each kind, less often than the JVM's default threshold. */
+  static final class FewCalls {
+    public static void main(String[] arguments) {
+      for (int i = 0; i < 80; i++) {
+        new CompletableFuture<String>().complete(Pattern.quote("key"));
+      }
+    }
   }
 
   /** The launcher's thresholds would keep every method interpreted. */
@@ -213,7 +236,7 @@ final class LauncherTest {
             evaluate(
                 """
                 suits_c2() { true; }
-                home=$1 server_cds= flags=()
+                home=$1 flags=()
                 server_flags
                 "$2" "${flags[@]}" -XX:+PrintFlagsFinal -version 2>&1 | grep TieredStopAtLevel
                 """))

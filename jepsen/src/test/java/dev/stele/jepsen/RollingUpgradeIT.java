@@ -327,10 +327,7 @@ final class RollingUpgradeIT {
       Path home = Files.createDirectory(directory.resolve("installed"));
       String[] unpack = {"-xzf", archive.toString(), "--strip-components=1", "-C", home.toString()};
       assertThat(new Launcher(Path.of("tar")).run(MAX_WAIT, unpack).exitCode()).isZero();
-      Launcher installed = new Launcher(home.resolve("bin/stele")).with(ENVIRONMENT);
-      // Like the package's installation, and not while a node is down.
-      assertThat(installed.run(MAX_WAIT, "--archive-classes").exitCode()).isZero();
-      return installed;
+      return new Launcher(home.resolve("bin/stele")).with(ENVIRONMENT);
     }
   }
 

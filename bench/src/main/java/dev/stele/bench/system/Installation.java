@@ -49,7 +49,7 @@ final class Installation {
         sources.resolve("runtime/link").toString(),
         home.resolve("runtime").toString(),
         System.getProperty("java.home"));
-    // The launcher itself notices only a change of the CLI's jar.
+    // The launcher makes archives only on request, and then always.
     String inputs = tree + " " + environment.get("STELE_JAVA") + " " + modificationTimes(launcher);
     Path stamp = home.resolve("archived-from");
     if (!Files.exists(stamp) || !Files.readString(stamp).equals(inputs)) {

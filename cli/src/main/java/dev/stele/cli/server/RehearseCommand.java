@@ -8,9 +8,12 @@ import dev.stele.cli.Target;
 import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.tls.TlsFiles;
+import io.grpc.StatusException;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -35,36 +38,48 @@ public final class RehearseCommand extends CliCommand {
   @Parameters(
       paramLabel = "COMMAND",
       arity = "0..*",
-      description = "A command to run against the nodes while they are up.")
+      description =
+          "A command to run against three nodes, until it closes its output. Without a command, one node starts and stops.")
   private List<String> command = List.of();
 
   @Override
   public Integer call() throws IOException, InterruptedException {
     LoadedConfig loaded = config.load(terminal());
     ServerLog.open(loaded.config().log(), "rehearsal");
+    if (command.isEmpty()) {
+      LocalCluster.start(1).close();
+      return ExitCode.OK;
+    }
     // Commands use TLS, and the Java client in their process uses plaintext.
-    try (LocalCluster cluster = LocalCluster.start(NODES, Map.of("tls.mode", "allow"))) {
+    Map<String, String> settings =
+        Map.of("tls.mode", "allow", "etcd.listen", LocalCluster.FREE_PORT);
+    try (LocalCluster cluster = LocalCluster.start(NODES, settings)) {
       // The clients run in another process, so that their classes stay out of the nodes' archive.
-      if (!command.isEmpty()) {
-        runCommand(String.join(",", cluster.endpoints()), cluster.client("rehearsal"));
+      Process clients = start(String.join(",", cluster.endpoints()), cluster.client("rehearsal"));
+      CompletableFuture<Void> limit =
+          CompletableFuture.runAsync(
+              clients::destroyForcibly,
+              CompletableFuture.delayedExecutor(COMMAND_SECONDS, TimeUnit.SECONDS));
+      try {
+        EtcdRehearsal.run(cluster.etcdEndpoints().getFirst());
+      } catch (StatusException e) {
+        // A busy machine can lose its leader. The archive then has fewer classes.
+        terminal().note("a request by etcd's protocol failed: " + e.getMessage());
       }
+      clients.getInputStream().transferTo(OutputStream.nullOutputStream());
+      limit.cancel(false);
     }
     return ExitCode.OK;
   }
 
-  private void runCommand(String endpoints, TlsFiles tls) throws IOException, InterruptedException {
+  private Process start(String endpoints, TlsFiles tls) throws IOException {
     ProcessBuilder builder =
-        new ProcessBuilder(command)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .redirectError(ProcessBuilder.Redirect.DISCARD);
+        new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT);
     // The caller's context and credentials are for another cluster.
     builder.environment().keySet().removeIf(name -> name.startsWith("STELE_"));
     builder.environment().put(ClientFileArguments.CA, tls.authorities().toString());
     builder.environment().put(ClientFileArguments.CERT, tls.certificate().orElseThrow().toString());
     builder.environment().put(Target.ENDPOINTS_VARIABLE, endpoints);
-    Process process = builder.start();
-    if (!process.waitFor(COMMAND_SECONDS, TimeUnit.SECONDS)) {
-      process.destroyForcibly();
-    }
+    return builder.start();
   }
 }
