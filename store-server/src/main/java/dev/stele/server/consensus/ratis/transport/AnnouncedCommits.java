@@ -17,13 +17,13 @@ final class AnnouncedCommits {
   private long acknowledged = Announcements.NONE;
 
   /**
-   * Call this when an append is acknowledged.
+   * Call this when an announcement arrives, and when an append is acknowledged.
    *
-   * @param synced what the append announced, or {@link Announcements#NONE}
-   * @param match its last entry; negative for a heartbeat
+   * @param synced the announced index, or {@link Announcements#NONE}
+   * @param match the last entry of the append; negative without entries
    * @return whether the commit index has grown
    */
-  boolean acknowledged(RaftLog log, long leaderTerm, long synced, long match) {
+  boolean commit(RaftLog log, long leaderTerm, long synced, long match) {
     long index = committable(leaderTerm, synced, match);
     return index > log.getLastCommittedIndex() && log.updateCommitIndex(index, leaderTerm, false);
   }

@@ -23,8 +23,9 @@ import org.jspecify.annotations.Nullable;
  * Always sending it at once would double the messages of a single writer. In a stream of appends
  * the timer would rarely find a pause, so that is left to the owner's periodic {@link #pump}.
  *
- * <p>If a follower's clients wait, and it forms a quorum with the leader, it gets {@link
- * Announcements} of the leader's syncs in place of those commit notices.
+ * <p>A follower whose clients wait gets announcements in place of those commit notices, unless it
+ * runs release 1.2.0. They bypass Ratis and have no response. If the follower forms a quorum with
+ * the leader, they also cover the leader's syncs; see {@link Announcements}.
  *
  * <p>In such a stream, small entries for a follower that the quorum does not need wait for up to
  * {@link #NOTICE_NANOS}. They then share one append and one sync.
@@ -46,7 +47,7 @@ final class AppendPipeline {
   static final int SMALL_APPEND_BYTES = 2 << 10;
 
   /**
-   * Nothing is announced while more is in flight. Reads wait for announced entries, and only this
+   * No sync is announced while more is in flight. Reads wait for announced entries, and only this
    * much, TCP's initial window, is expected to arrive within a round trip on any link.
    */
   static final int MAX_ANNOUNCED_BYTES = 14_000;
@@ -72,7 +73,7 @@ final class AppendPipeline {
   private long holdUntilNanos;
   private boolean holding;
   private long sentCommit = -1;
-  private long sentSynced = Announcements.NONE;
+  private long announced = Announcements.NONE;
   private long noticed = -1;
   private long lastAppendNanos;
   private long firstAppendNanos;
@@ -166,6 +167,9 @@ final class AppendPipeline {
      */
     void send(AppendRequest request, Sent sent);
 
+    /** Tells the follower to commit what it has acknowledged, up to {@code index}. */
+    void announce(long index);
+
     void flush();
 
     /** Drops the connection and reconnects. */
@@ -239,25 +243,20 @@ final class AppendPipeline {
         wrote = true;
       }
     }
-    if (leading.heartbeatDue() || isNoticeDue(now)) {
+    if (leading.heartbeatDue()) {
       send(leading.heartbeat(), now);
       wrote = true;
     }
-    if (wrote) {
+    if (sendNotice(now) || wrote) {
       wire.flush();
     }
-    if (!noticeScheduled && (batching || (!streaming && hasUpdates()))) {
+    if (!noticeScheduled && (batching || (!streaming && isNew(noticeIndex())))) {
       noticeScheduled = true;
       wire.pumpLater(lastAppendNanos + NOTICE_NANOS - now);
     }
   }
 
-  private Sent send(AppendRequest plain, long now) {
-    long last = plain.previousIndex() + plain.entries().size();
-    long synced = Math.min(synced(plain.isHeartbeat() ? 0 : plain.size()), last);
-    AppendRequest request =
-        synced > Math.max(plain.commit(), sentSynced) ? plain.announcing(synced) : plain;
-    sentSynced = Math.max(sentSynced, request.synced());
+  private Sent send(AppendRequest request, long now) {
     Sent sent = new Sent(run, request, now, bytesInFlight);
     bytesInFlight += sent.bytes;
     if (inFlight.isEmpty()) {
@@ -301,15 +300,26 @@ final class AppendPipeline {
         && latencyNanos <= other.latencyNanos + other.latencyNanos / 4;
   }
 
-  private boolean isNoticeDue(long now) {
+  /** Sends a commit notice or an announcement, and returns whether either was due. */
+  private boolean sendNotice(long now) {
     if (eager && now - eagerUntilNanos >= 0) {
       eager = false;
     }
-    boolean due = (eager || now - lastAppendNanos >= NOTICE_NANOS) && hasUpdates();
-    if (due) {
-      noticed = noticeIndex();
+    if (!eager && now - lastAppendNanos < NOTICE_NANOS) {
+      return false;
     }
-    return due;
+    long index = noticeIndex();
+    if (!isNew(index)) {
+      return false;
+    }
+    noticed = index;
+    if (announces()) {
+      announced = index;
+      wire.announce(index);
+    } else {
+      send(leading.heartbeat(), now);
+    }
+    return true;
   }
 
   /** Whether each commit needs a {@link #pump} at once. Any thread. */
@@ -322,9 +332,12 @@ final class AppendPipeline {
     return eager && takesAnnouncements;
   }
 
-  private long synced(long addedBytes) {
-    boolean isSmall = bytesInFlight + addedBytes <= MAX_ANNOUNCED_BYTES;
-    return awaitsSyncs() && isSmall ? leading.synced() : Announcements.NONE;
+  /**
+   * After a failure, the follower may have acknowledged nothing to which an announcement could
+   * apply.
+   */
+  private boolean announces() {
+    return awaitsSyncs() && !probing;
   }
 
   /** The delay of {@link Wire#pumpLater} has elapsed. */
@@ -345,14 +358,15 @@ final class AppendPipeline {
    * Whether a new commit index must be sent to the follower. Each is sent only once, so that a
    * follower that can't keep up does not receive more and more messages.
    */
-  private boolean hasUpdates() {
-    long index = noticeIndex();
-    return index > Math.max(sentCommit, sentSynced) && index != noticed;
+  private boolean isNew(long index) {
+    return index > Math.max(sentCommit, announced) && index != noticed;
   }
 
   /** A commit notice or an announcement may only cover entries that were sent to the follower. */
   private long noticeIndex() {
-    return Math.min(Math.max(leading.committed(), synced(0)), leading.next() - 1);
+    long synced =
+        announces() && bytesInFlight <= MAX_ANNOUNCED_BYTES ? leading.synced() : Announcements.NONE;
+    return Math.min(Math.max(leading.committed(), synced), leading.next() - 1);
   }
 
   private void giveUpOnSilence(long now) {
@@ -390,7 +404,7 @@ final class AppendPipeline {
       leading.next(Math.max(leading.match() + 1, oldest.first));
     }
     run++;
-    sentSynced = Announcements.NONE;
+    announced = Announcements.NONE;
     noticed = -1;
     inFlight.clear();
     bytesInFlight = 0;

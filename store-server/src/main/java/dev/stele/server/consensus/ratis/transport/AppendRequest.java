@@ -25,39 +25,15 @@ import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
  * @param header the encoded fields that consecutive appends share
  * @param previousTerm {@link #NO_TERM} if the request names no previous entry
  * @param entries none in a heartbeat
- * @param synced what the leader announces, or {@link Announcements#NONE}
  */
 record AppendRequest(
     ByteString header,
     long previousTerm,
     long previousIndex,
     List<LogEntryProto> entries,
-    long commit,
-    long synced)
+    long commit)
     implements FrameCodec.Payload {
   static final long NO_TERM = Long.MIN_VALUE;
-
-  /** Ratis's message has no such field, so Ratis ignores it. */
-  private static final int SYNCED_FIELD = 1_000;
-
-  AppendRequest(
-      ByteString header,
-      long previousTerm,
-      long previousIndex,
-      List<LogEntryProto> entries,
-      long commit) {
-    this(header, previousTerm, previousIndex, entries, commit, Announcements.NONE);
-  }
-
-  /** What {@code received} announces, or {@link Announcements#NONE}. */
-  static long synced(AppendEntriesRequestProto received) {
-    List<Long> values = received.getUnknownFields().getField(SYNCED_FIELD).getVarintList();
-    return values.isEmpty() ? Announcements.NONE : values.getFirst();
-  }
-
-  AppendRequest announcing(long index) {
-    return new AppendRequest(header, previousTerm, previousIndex, entries, commit, index);
-  }
 
   boolean isHeartbeat() {
     return entries.isEmpty();
@@ -73,7 +49,7 @@ record AppendRequest(
     for (int i = 0; i < entries.size(); i++) {
       size += computeMessageSize(ENTRIES_FIELD_NUMBER, entries.get(i));
     }
-    return synced == Announcements.NONE ? size : size + computeUInt64Size(SYNCED_FIELD, synced);
+    return size;
   }
 
   private int previousSize() {
@@ -94,8 +70,5 @@ record AppendRequest(
       out.writeMessage(ENTRIES_FIELD_NUMBER, entries.get(i));
     }
     out.writeUInt64(LEADERCOMMIT_FIELD_NUMBER, commit);
-    if (synced != Announcements.NONE) {
-      out.writeUInt64(SYNCED_FIELD, synced);
-    }
   }
 }

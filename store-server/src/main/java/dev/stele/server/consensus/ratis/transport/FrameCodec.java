@@ -201,7 +201,9 @@ final class FrameCodec extends ByteToMessageDecoder {
     /** Clients of the called node wait for commits. Sent to the same callers as the last. */
     WANT_COMMITS(13),
     /** The only request on a connection for {@link Inquiries}. */
-    QUESTION(14);
+    QUESTION(14),
+    /** A leader's term and an index, for {@link AnnouncedCommits}. It has no response. */
+    ANNOUNCE(15);
 
     private static final FrameKind[] ALL = values();
 

@@ -191,6 +191,14 @@ final class OutboundConnection implements Handshake.Caller {
     Io.write(open, frame);
   }
 
+  /** Sends a message that has no response; the caller then calls {@link #flush}. */
+  void tell(FrameKind kind, MessageLite message) {
+    Channel open = channel;
+    if (open != null) {
+      Io.write(open, FrameCodec.of(open.alloc(), kind, 0, message));
+    }
+  }
+
   void flush() {
     Channel open = channel;
     if (open != null) {

@@ -21,6 +21,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.Notificatio
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
@@ -436,9 +437,6 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   @Override
   public void sending(AppendRequest request) {
     getFollower().updateLastRpcSendTime(request.isHeartbeat());
-    if (request.synced() != Announcements.NONE) {
-      transport.announcements().sending(requests.term(), request.synced());
-    }
   }
 
   @Override
@@ -582,6 +580,14 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     public void send(AppendRequest request, AppendPipeline.Sent sent) {
       connection.call(
           FrameKind.APPEND, request, AppendEntriesReplyProto.parser(), new AppendAnswer(sent));
+    }
+
+    @Override
+    public void announce(long index) {
+      transport.announcements().sending(requests.term(), index);
+      connection.tell(
+          FrameKind.ANNOUNCE,
+          TermIndexProto.newBuilder().setTerm(requests.term()).setIndex(index).build());
     }
 
     @Override

@@ -229,8 +229,18 @@ final class RaftRequestHandler {
         RaftRpcRequestProto request = caller.termQueries.parse(frame);
         admit(caller, call, request, request, () -> caller.answer(call, term()));
       }
+      case ANNOUNCE -> announced(caller, TermIndexProto.parseFrom(FrameCodec.input(frame)));
       default -> throw new IOException(kind + " is not a valid request");
     }
+  }
+
+  /** Only the connection whose appends this node accepts in the current term may announce. */
+  private void announced(InboundConnection caller, TermIndexProto synced) {
+    caller.arrive(() -> {
+      if (caller.equals(leader) && division().getInfo().getCurrentTerm() == synced.getTerm()) {
+        commitAnnounced(synced.getTerm(), synced.getIndex(), Announcements.NONE);
+      }
+    });
   }
 
   /** Every request passes here, so a node of another history gets no response that counts. */
@@ -437,7 +447,7 @@ final class RaftRequestHandler {
   private void respond(Append append, AppendEntriesReplyProto reply, boolean taken) {
     long term = taken ? append.request().getLeaderTerm() : 0;
     if (settings.votes().isDurable(term)) {
-      commitAnnounced(append.request(), reply);
+      acknowledging(term, reply);
       append
           .caller()
           .answer(
@@ -449,21 +459,21 @@ final class RaftRequestHandler {
           append.call(),
           () -> {
             settings.votes().syncBeforeSend(term);
-            commitAnnounced(append.request(), reply);
+            acknowledging(term, reply);
             return reply;
           });
     }
   }
 
   /** Call this only when nothing can keep {@code reply} from counting as an acknowledgement. */
-  private void commitAnnounced(AppendEntriesRequestProto request, AppendEntriesReplyProto reply) {
-    if (reply.getResult() == AppendResult.SUCCESS
-        && !isClosing()
-        && announced.acknowledged(
-            division().getRaftLog(),
-            request.getLeaderTerm(),
-            AppendRequest.synced(request),
-            reply.getMatchIndex())) {
+  private void acknowledging(long term, AppendEntriesReplyProto reply) {
+    if (reply.getResult() == AppendResult.SUCCESS) {
+      commitAnnounced(term, Announcements.NONE, reply.getMatchIndex());
+    }
+  }
+
+  private void commitAnnounced(long term, long synced, long match) {
+    if (!isClosing() && announced.commit(division().getRaftLog(), term, synced, match)) {
       committed.run();
     }
   }

@@ -25,10 +25,10 @@ public enum RaftMutant {
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "sent.checked",
       "match index",
-      2),
+      3),
   REJECTION_IS_IGNORED("AppendPipeline", "leading.next(next);", "", "liveness", 1),
   TWO_VOTES_IN_A_TERM("VoteRule", "other.isPresent()", "false", "election safety", 44),
-  LATE_WINNER_LEADS("WinnerRule", "hasWon(division, term)", "true", "election safety", 58),
+  LATE_WINNER_LEADS("WinnerRule", "hasWon(division, term)", "true", "election safety", 74),
   LEADER_APPENDS_IN_AN_INCREMENTED_TERM(
       "WinnerRule", "term == ledTerm", "true", "election safety", 212),
   VOTE_IGNORES_THE_LAST_TERM(
@@ -44,16 +44,16 @@ public enum RaftMutant {
       "durability",
       1),
   OLD_VOTERS_COMMIT(
-      "DirectCommit", "nodes != configuration", "configuration == null", "durability", 11),
+      "DirectCommit", "nodes != configuration", "configuration == null", "durability", 203),
   READ_BEFORE_LEADER_IS_READY("LeadershipConfirmer", "raft.leaderReady()", "true", "stale read", 2),
   APPEND_IS_ACKNOWLEDGED_AFTER_A_VOTE(
       "RaftRequestHandler",
       "taken && division().getInfo().getCurrentTerm() > leaderTerm",
       "false",
       "leader completeness",
-      1),
+      87),
   RESTARTED_FOLLOWER_GETS_NO_SECOND_NOTIFICATION(
-      "PipelinedLogAppender", "notifier.forgetInstalled();", "", "liveness", 144),
+      "PipelinedLogAppender", "notifier.forgetInstalled();", "", "liveness", 1216),
   CONFIGURATION_IS_COMMITTED_DIRECTLY(
       "DirectCommit",
       "nodes.getLogEntryIndex() > log.getLastCommittedIndex()",
@@ -61,7 +61,7 @@ public enum RaftMutant {
       "liveness",
       3),
   VOTE_IN_A_KNOWN_TERM_IS_NOT_SAVED(
-      "VoteRule", "newTerm || (binding && upToDate)", "newTerm", "durable vote", 15),
+      "VoteRule", "newTerm || (binding && upToDate)", "newTerm", "durable vote", 16),
   VOTE_IGNORES_THE_SNAPSHOT("VoteRule", "snapshot == null", "true", "leader completeness", 1),
   VOTE_IS_SENT_BEFORE_ITS_SYNC(
       "RaftRequestHandler",
@@ -78,39 +78,39 @@ public enum RaftMutant {
       "answer.term() == start.term()",
       "answer.term() >= start.term()",
       "stale read",
-      79),
+      125),
   MINORITY_CONFIRMS_A_READ(
-      "LeadershipConfirmer", "2 * count > voters.size()", "count > 1", "stale read", 35),
+      "LeadershipConfirmer", "2 * count > voters.size()", "count > 1", "stale read", 69),
   READ_JOINS_A_RUNNING_QUORUM_CHECK(
       "RequestCoalescer",
       "sweeper.arm();",
       "if (!inFlight.isEmpty()) inFlight.get(inFlight.size() - 1).requests.add(queue.remove());",
       "stale read",
-      5),
+      15),
   TERM_IS_READ_BEFORE_THE_BATCH_CLOSES(
       "BatchedReadIndex",
       "ownVote.get()",
       RaftMutant.class.getName() + ".previous(this, ownVote.get())",
       "stale read",
-      226),
+      280),
   VOTE_OF_A_LEARNER_COUNTS(
       "LeadershipConfirmer",
       "carried(voters, both)",
       "voters.previous().isEmpty() && voters.current().contains(self) && voters.current().size() <= 3",
       "stale read",
-      125),
+      177),
   ONE_VOTE_SUFFICES_WITH_FIVE_VOTERS(
       "LeadershipConfirmer",
       "carried(voters, both)",
       "voters.previous().isEmpty() && voters.current().size() == 5 && voters.current().containsAll(both)",
       "stale read",
-      35),
+      67),
   VOTE_OF_A_LATER_TERM_COUNTS(
       "LeadershipConfirmer",
       "vote.term() == start.term()",
       "vote.term() >= start.term()",
       "stale read",
-      160),
+      268),
   READ_DOES_NOT_WAIT_FOR_APPLY(
       "AppliedIndex", "position.index() >= index", "true", "stale read", 1),
   OLD_ENTRIES_ARE_SENT_WITH_THE_NEW_TERM(
@@ -119,7 +119,7 @@ public enum RaftMutant {
       "new AppendRequest(header, previousTerm, next - 1,"
           + " entries.stream().map(e -> e.toBuilder().setTerm(term).build()).toList(), -1)",
       "log matching",
-      1),
+      2),
 
   ANNOUNCEMENT_BEFORE_THE_SYNC(
       "Announcements", "log.getFlushIndex()", "log.getNextIndex() - 1", "durability", 2),
@@ -128,7 +128,7 @@ public enum RaftMutant {
       "info.isLeaderReady() && nodes.getLogEntryIndex() <= committed",
       "!info.isLeaderReady() || nodes.getLogEntryIndex() <= committed",
       "leader completeness",
-      34),
+      74),
   /** Takes two edits, because a learner otherwise gets only committed entries. */
   ANNOUNCEMENT_TO_A_LEARNER(
       "durability",
@@ -139,11 +139,12 @@ public enum RaftMutant {
   READ_INDEX_IGNORES_ANNOUNCEMENTS(
       "LeadershipConfirmer", "raft.announcedIndex(term)", "-1", "stale read", 2),
   ANNOUNCEMENT_USES_THE_COMMIT_FIELD(
-      "AppendRequest",
-      "new AppendRequest(header, previousTerm, previousIndex, entries, commit, index)",
-      "new AppendRequest(header, previousTerm, previousIndex, entries, index, index)",
+      "AppendPipeline",
+      "wire.announce(index);",
+      "wire.announce(index); AppendRequest beat = leading.heartbeat(); send(new AppendRequest("
+          + "beat.header(), beat.previousTerm(), beat.previousIndex(), beat.entries(), index), now);",
       "match index",
-      2),
+      218),
 
   /** Fixed in e7e52262. */
   HISTORY_IS_CHECKED_ONLY_FOR_APPENDS_AND_VOTES(
@@ -153,7 +154,7 @@ public enum RaftMutant {
           + " || request instanceof RequestVoteRequestProto)"
           + " settings.history().admit(addresses, request);",
       "stale read",
-      53),
+      65),
 
   /** Fixed in 0cb87974, like the next one. */
   SNAPSHOT_RESPONSE_SETS_MATCH_INDEX(
@@ -162,13 +163,13 @@ public enum RaftMutant {
       "installed = index; follower.setSnapshotIndex(index);"
           + " appender.getLeaderState().onFollowerCommitIndex(follower, index);",
       "match index",
-      47),
+      84),
   FOLLOWER_COMMIT_SETS_MATCH_INDEX(
       "AppendPipeline",
       "Math.min(sent.checked, reply.getFollowerCommit())",
       "reply.getFollowerCommit()",
       "match index",
-      9),
+      12),
 
   /** Fixed in f685273f, like the next two. */
   HEARTBEAT_COMMITS_UNCHECKED_ENTRY(
@@ -176,16 +177,16 @@ public enum RaftMutant {
       "previousTerm == AppendRequest.NO_TERM ? -1 : next - 1",
       "previousTerm == AppendRequest.NO_TERM ? 0 : next - 1",
       "state machine safety",
-      49),
+      133),
   LOST_ACKNOWLEDGEMENT_KEEPS_MATCH_INDEX_LOW(
       "PipelinedLogAppender",
       "getFollower().updateMatchIndex(match)",
       "(!reply.getIsHearbeat() || match() < notifier.installed())"
           + " && getFollower().updateMatchIndex(match)",
       "liveness",
-      4),
+      19),
   LOST_ACKNOWLEDGEMENT_AFTER_SNAPSHOT_BLOCKS_APPENDS(
-      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 120);
+      "PipelinedLogAppender", "next(reply.getFollowerCommit() + 1);", "", "liveness", 221);
 
   private static final Map<Object, Object> PREVIOUS = new WeakHashMap<>();
 

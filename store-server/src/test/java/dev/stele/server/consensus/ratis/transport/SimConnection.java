@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
@@ -138,8 +139,18 @@ final class SimConnection {
       FrameCodec.Payload request,
       Parser<M> parser,
       OutboundConnection.Answer<M> answer) {
-    Inbound receiver = Objects.requireNonNull(inbound);
     pending.put(++calls, new Pending<>(parser, answer));
+    write(kind, request);
+  }
+
+  void tell(FrameKind kind, MessageLite message) {
+    SimNode receiver = Objects.requireNonNull(inbound).node;
+    cluster.invariants.announced(receiver, ((TermIndexProto) message).getIndex());
+    write(kind, new FrameCodec.Message(message));
+  }
+
+  private void write(FrameKind kind, FrameCodec.Payload request) {
+    Inbound receiver = Objects.requireNonNull(inbound);
     byte[] frame = encode(request, FrameCodec.HEADER_BYTES);
     ByteBuffer.wrap(frame).put((byte) kind.code()).putLong(calls);
     if (receiver.isOpen()) {

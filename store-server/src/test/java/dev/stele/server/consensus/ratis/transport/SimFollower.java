@@ -186,9 +186,13 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
+  public void announce(long index) {
+    lastAnnouncement = index;
+  }
+
+  @Override
   public void send(AppendRequest append, AppendPipeline.Sent sent) {
     AppendEntriesRequestProto request = AppendRequestTest.parsed(append);
-    lastAnnouncement = Math.max(lastAnnouncement, AppendRequest.synced(request));
     open.add(sent);
     if (random.nextDouble() < lossy) {
       return;

@@ -198,7 +198,6 @@ abstract class SimNode
       return refusal(reply, AppendResult.NOT_LEADER, log.getNextIndex());
     }
     followAndSave(request.getLeaderTerm());
-    cluster.invariants.announced(this, AppendRequest.synced(request));
     leader = RaftPeerId.valueOf(request.getServerRequest().getRequestorId());
     heardMillis = time.millis();
     if (first >= 0 && first <= log.getLastCommittedIndex()) {
