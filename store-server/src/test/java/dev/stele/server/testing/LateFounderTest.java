@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Ticker;
@@ -14,23 +15,33 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.util.CodeInjectionForTesting;
+import org.apache.ratis.util.ProtoUtils;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * A majority has formed the cluster. A late founder responds before it has a log, but Ratis ignores
  * its vote.
  */
 @Tag("integration")
+@Execution(ExecutionMode.CONCURRENT)
 final class LateFounderTest {
   private static final Duration MAX_WAIT = Duration.ofSeconds(30);
   private static final String APPENDS = "RaftServerImpl.appendEntries";
@@ -50,12 +61,49 @@ final class LateFounderTest {
           "raft.election-timeout-max",
           "5s");
 
+  /** By Raft group whose n2 gets no entries: whether an entry has been withheld. */
+  private static final Map<String, AtomicBoolean> withheld = new ConcurrentHashMap<>();
+
+  private static final AtomicInteger clusters = new AtomicInteger();
+
+  private final String clusterName = "late-" + clusters.incrementAndGet();
+  private final String group = RaftDirectory.groupId(clusterName);
   private final List<StoreServer> nodes = new ArrayList<>();
-  private final AtomicBoolean withheld = new AtomicBoolean();
+
+  /** All nodes of the JVM share this hook. Heartbeats still pass. */
+  @BeforeAll
+  static void interceptAppends() {
+    CodeInjectionForTesting.put(
+        APPENDS,
+        (local, remote, args) -> {
+          for (Object arg : args) {
+            if (local.toString().equals("n2")
+                && arg instanceof AppendEntriesRequestProto append
+                && append.getEntriesCount() > 0) {
+              failIfWithheld(append);
+            }
+          }
+          return false;
+        });
+  }
+
+  private static void failIfWithheld(AppendEntriesRequestProto append) {
+    RaftGroupId id = ProtoUtils.toRaftGroupId(append.getServerRequest().getRaftGroupId());
+    AtomicBoolean any = withheld.get(id.getUuid().toString());
+    if (any != null) {
+      any.set(true);
+      throw new IllegalStateException("the test withholds entries from n2");
+    }
+  }
+
+  @AfterAll
+  static void stopIntercepting() {
+    CodeInjectionForTesting.remove(APPENDS);
+  }
 
   @AfterEach
   void stop() {
-    CodeInjectionForTesting.remove(APPENDS);
+    withheld.remove(group);
     nodes.forEach(StoreServer::kill);
   }
 
@@ -72,7 +120,7 @@ final class LateFounderTest {
             Membership.Refused.class,
             refused -> assertThat(refused.message()).contains("Wait for n2 to catch up"));
 
-    CodeInjectionForTesting.remove(APPENDS);
+    withheld.remove(group);
 
     await().atMost(MAX_WAIT).until(() -> remove(follower) instanceof Membership.Done);
   }
@@ -112,20 +160,22 @@ final class LateFounderTest {
             Membership.Refused.class,
             refused -> assertThat(refused.reason()).isEqualTo(Reason.NOT_FOUND));
 
-    CodeInjectionForTesting.remove(APPENDS);
+    withheld.remove(group);
 
     assertThat(wiped.awaitReady(MAX_WAIT.multipliedBy(2))).as("%s", wiped.whyNotReady()).isTrue();
   }
 
   /** Starts three founders, of which n2 gets no entries. Returns the follower that has data. */
   private StoreServer startWithEmptyFounder(Path directory) {
-    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, SETTINGS);
+    Map<String, String> settings = new HashMap<>(SETTINGS);
+    settings.put("cluster.name", clusterName);
+    List<StoreConfig> configs = LocalConfigs.cluster(directory, 3, settings);
     start(configs.get(0));
     start(configs.get(1));
     StoreServer follower = nodes.get(1 - awaitLeader());
-    withholdEntriesFrom("n2");
+    withheld.put(group, new AtomicBoolean());
     start(configs.get(2));
-    await().atMost(MAX_WAIT).untilTrue(withheld);
+    await().atMost(MAX_WAIT).untilTrue(withheld.get(group));
     return follower;
   }
 
@@ -151,23 +201,6 @@ final class LateFounderTest {
   private Membership.Outcome remove(String id) {
     Membership leader = nodes.get(awaitLeader()).membership();
     return leader.change(new Membership.Remove(id), Ticker.SYSTEM.nanos()).join();
-  }
-
-  /** Heartbeats still pass. */
-  private void withholdEntriesFrom(String id) {
-    CodeInjectionForTesting.put(
-        APPENDS,
-        (local, remote, args) -> {
-          for (Object arg : args) {
-            if (local.toString().equals(id)
-                && arg instanceof AppendEntriesRequestProto append
-                && append.getEntriesCount() > 0) {
-              withheld.set(true);
-              throw new IllegalStateException("the test withholds entries from " + id);
-            }
-          }
-          return false;
-        });
   }
 
   private static boolean awaitsData(Membership.Outcome outcome) {

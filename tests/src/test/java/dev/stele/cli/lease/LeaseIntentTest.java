@@ -6,6 +6,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -18,6 +19,7 @@ import dev.stele.client.controller.Next;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.testsupport.AtOnce;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.nio.file.Path;
@@ -132,13 +134,15 @@ final class LeaseIntentTest {
         .flatMap(way -> forEachRequest(way.getKey(), way.getValue()));
   }
 
-  @TestFactory
-  Stream<DynamicTest> aGrantThatNobodyCollectsIsGivenBack() {
-    return forEachRequest(
-        "a timed get",
+  /** The client keeps each grant for seconds, so all requests wait at once. */
+  @Test
+  void aGrantThatNobodyCollectsIsGivenBack() {
+    ThrowingConsumer<CompletableFuture<?>> timeOut =
         future ->
             assertThatThrownBy(() -> future.get(1, MILLISECONDS))
-                .isInstanceOf(TimeoutException.class));
+                .isInstanceOf(TimeoutException.class);
+    List<DynamicTest> all = forEachRequest("a timed get", timeOut).toList();
+    AtOnce.forEach(all.size(), i -> assertAll(all.get(i).getExecutable()));
   }
 
   /** The store grants the request, but its response is held back until the caller has given up. */
