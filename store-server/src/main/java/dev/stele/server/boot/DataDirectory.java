@@ -10,6 +10,7 @@ import dev.stele.server.common.Marker;
 import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.lifecycle.Belonging;
 import dev.stele.server.lifecycle.Damage;
+import dev.stele.server.relay.RelayFiles;
 import dev.stele.tls.internal.FileNames;
 import dev.stele.tls.internal.PlatformFiles;
 import dev.stele.tls.internal.PrivateFiles;
@@ -27,6 +28,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The directory with everything that a node must not lose: {@code node.json} (identifies the owner
@@ -47,6 +50,8 @@ public final class DataDirectory implements AutoCloseable {
 
   /** That of a file in a checkpoint that is being written. An anchor adds to it. */
   private static final int LONGEST_INNER_PATH = File.separatorChar == '/' ? 160 : 99;
+
+  private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
   private final Path root;
   private final FileChannel lock;
@@ -162,6 +167,37 @@ public final class DataDirectory implements AutoCloseable {
   void setAside(Damage cause) throws IOException {
     marker = null;
     SetAside.run(root, cause);
+  }
+
+  /** Empties the store of a relay that starts over. Call before the store is opened. */
+  void dropRelayDataIfDue() throws IOException {
+    if (RelayFiles.mustKeep(root) && DataParts.STORE.hasData(root)) {
+      setAsideAtRelay();
+    }
+    RelayFiles.discardIfDue(root, store());
+  }
+
+  /**
+   * Keeps a relay's data from before a restore, which may be the only copy of the writes that the
+   * restore has dropped. The directory stays loaded.
+   */
+  private void setAsideAtRelay() throws IOException {
+    String cause =
+        "the cluster was restored, and this relay may have the only copy of later writes";
+    if (SetAside.obstacle(root).isPresent()) {
+      throw new DataDirectoryException(
+          "%s. A link or a mount point keeps it from setting them aside. Save them with 'stele snapshot recover', and then empty %s."
+              .formatted(cause, store()));
+    }
+    DataMarker old = marker();
+    setAside(new Damage(Damage.Kind.AHEAD, cause));
+    load(old.cluster(), old.node(), true);
+    LOG.atWarn()
+        .addKeyValue("node", old.node())
+        .log(
+            "{}: they are kept in {}. Read that directory with 'stele snapshot recover', or delete it",
+            cause,
+            SetAside.list(root).getLast());
   }
 
   DataMarker marker() {

@@ -13,7 +13,6 @@ import dev.stele.server.port.Alarms;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.relay.RelayFiles;
 import dev.stele.server.storage.FlushScheduler;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.storage.SpaceReclaimer;
@@ -64,7 +63,7 @@ record StorageComponents(
     StoreConfig.Node node = config.node();
 
     if (config.relay().isOn()) {
-      RelayFiles.discardIfDue(directory.notes(), directory.store());
+      directory.dropRelayDataIfDue();
     }
     IntegrityMonitor.recall(alarms, directory.notes());
     // They may be on different disks.

@@ -112,7 +112,7 @@ final class LogFollower implements AutoCloseable {
 
   private long step() {
     if (setup.alarms().isRaised(Alarm.CORRUPT)) {
-      return thread.rest(CORRUPT_PAUSE.toNanos()) ? startOver() : 0;
+      return thread.rest(CORRUPT_PAUSE.toNanos()) ? startOver(false) : 0;
     }
     Upstream upstream = upstreams.current();
     try {
@@ -140,9 +140,9 @@ final class LogFollower implements AutoCloseable {
       LOG.atWarn()
           .addKeyValue("node", setup.self().id())
           .log(
-              "the cluster was restored, and is in epoch {}: the relay discards its data",
+              "the cluster was restored, and is in epoch {}: the relay copies its state again",
               response.getEpoch());
-      return startOver();
+      return startOver(own.isPresent());
     }
     // A new relay hears all nodes before it has anything to serve.
     List<NodeResponse> others = survey.responses(upstream.address(), response, access.isUnknown());
@@ -284,9 +284,11 @@ final class LogFollower implements AutoCloseable {
   /**
    * A snapshot can replace only an older state of the same history, so the relay reopens without
    * data.
+   *
+   * @param keepsOld whether the old data may have writes that no other copy has
    */
-  private long startOver() {
-    RelayFiles.discardAtNextStart(setup.directory());
+  private long startOver(boolean keepsOld) {
+    RelayFiles.discardAtNextStart(setup.directory(), keepsOld);
     return reopen();
   }
 

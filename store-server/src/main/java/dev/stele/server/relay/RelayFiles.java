@@ -8,20 +8,23 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 
-/**
- * Discards a relay's data, in steps that a crash may interrupt. A relay has nothing that it cannot
- * download again.
- */
+/** Discards a relay's data, in steps that a crash may interrupt. */
 public final class RelayFiles {
+  private static final String KEEP = "keep";
 
   private RelayFiles() {}
 
-  static void discardAtNextStart(Path directory) {
+  static void discardAtNextStart(Path directory, boolean keepsOld) {
     try {
-      Marker.DISCARD.write(directory, "");
+      Marker.DISCARD.write(directory, keepsOld ? KEEP : "");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Whether the store must be moved away before {@link #discardIfDue}. */
+  public static boolean mustKeep(Path directory) throws IOException {
+    return Marker.DISCARD.line(directory).filter(KEEP::equals).isPresent();
   }
 
   /**

@@ -18,12 +18,16 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.replica.Replica;
+import dev.stele.server.boot.SetAside;
 import dev.stele.server.boot.config.EffectiveSettings;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.snapshot.SnapshotFact;
+import dev.stele.snapshot.SnapshotReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -145,7 +149,7 @@ final class RelayOutageTest {
 
   @Test
   void relayFollowsARestoreButKeepsItsDataFromAnotherCluster(@TempDir Path directory)
-      throws InterruptedException {
+      throws IOException, InterruptedException {
     try (LocalCluster cluster = cluster(Map.of());
         LocalRelay relay = new LocalRelay(cluster, "r0").start().ready()) {
       String backup = directory.resolve("backup").toString();
@@ -178,6 +182,17 @@ final class RelayOutageTest {
       relay.ready();
       try (StoreClient atRelay = client(List.of(relay.endpoint())).build()) {
         assertThat(read(atRelay, "app/a", ReadMode.local())).isEqualTo("1");
+      }
+
+      List<Path> kept = SetAside.list(cluster.directory().resolve("r0"));
+      assertThat(kept).hasSize(1);
+      Path rescued = directory.resolve("rescued");
+      assertThat(stele("snapshot", "recover", kept.getFirst().toString(), rescued.toString()))
+          .endsWith("code 0");
+      try (SnapshotReader reader = SnapshotReader.open(rescued)) {
+        SnapshotFact fact = reader.next().orElseThrow();
+        assertThat(fact.key()).isEqualTo("app/a");
+        assertThat(fact.body()).asString(StandardCharsets.UTF_8).isEqualTo("lost");
       }
     }
   }
