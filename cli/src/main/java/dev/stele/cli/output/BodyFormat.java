@@ -93,6 +93,10 @@ public final class BodyFormat {
       }
       Message.Builder message = type.newBuilderForType();
       JsonFormat.parser().merge(json, message);
+      // As in the JSON API: weight 0 means no calls, which the writer must ask for.
+      if (message instanceof Endpoint.Builder endpoint && !read.hasNonNull("weight")) {
+        endpoint.setWeight(1);
+      }
       return bytes(message.build());
     } catch (JacksonException notJson) {
       throw new BadBodyException(Json.problem(notJson));

@@ -31,6 +31,14 @@ final class BodyFormatTest {
   }
 
   @Test
+  void anEndpointHasWeightOneUnlessItStatesAnother() throws Exception {
+    byte[] absent = BodyFormat.encode("endpoint", "{\"address\":\"a:1\"}");
+    byte[] zero = BodyFormat.encode("endpoint", "{\"weight\":0}");
+    assertThat(BodyFormat.decode("endpoint", absent).get("weight").asInt()).isOne();
+    assertThat(BodyFormat.decode("endpoint", zero).get("weight").asInt()).isZero();
+  }
+
+  @Test
   void bodiesRoundTrip() throws Exception {
     String[][] bodies = {
       {"desired", "{\"replicas\":4294967295,\"paused\":true,\"specDigest\":\"sha256:00\"}"},

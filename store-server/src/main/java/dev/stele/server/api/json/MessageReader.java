@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
 import com.google.protobuf.Message;
+import dev.stele.proto.v1.Endpoint;
 import dev.stele.proto.v1.JsonForm;
 import dev.stele.proto.v1.Operation;
 import dev.stele.proto.v1.PutRequest;
@@ -100,6 +101,10 @@ public final class MessageReader {
 
   private Message message(Message.Builder message) throws IOException, BadValue {
     require(JsonToken.START_OBJECT, "an object");
+    if (message instanceof Endpoint.Builder endpoint) {
+      // Weight 0 means no calls, which the writer must ask for.
+      endpoint.setWeight(1);
+    }
     BitSet seen = new BitSet();
     FieldDescriptor bodyField = null;
     CharBuffer body = null;
