@@ -245,6 +245,10 @@ etcd:
   # STELE_ETCD_CLIENT_CERT_AUTH: true or false
   client-cert-auth: true
 
+  # Whether the etcd listener also serves etcd's JSON gateway, at /v3/.
+  # STELE_ETCD_GATEWAY: true or false
+  gateway: true
+
 # The listener for the JSON API.
 web:
   # The address for the JSON API, such as 127.0.0.1:7404. Empty: off. tls.mode and authorization

@@ -102,6 +102,10 @@ final class EtcdFlagSettings {
     return flags.get("name", "default");
   }
 
+  boolean namesClientsByCertificate() {
+    return overrides.contains("etcd.client-cert-auth=true");
+  }
+
   /** The scale that the operator asked for, in case this start restores data. */
   Optional<RevisionScale> revisionScale() {
     return revisionScale;
@@ -280,6 +284,9 @@ final class EtcdFlagSettings {
     set(
         "etcd.plaintext",
         join(clients.stream().filter(url -> !url.isEncrypted()).map(PeerUrl::address)));
+    if (flags.get("enable-grpc-gateway").isPresent()) {
+      set("etcd.gateway", flags.isOn("enable-grpc-gateway"));
+    }
     if (flags.get("advertise-client-urls").isPresent()) {
       set(
           "etcd.advertise",

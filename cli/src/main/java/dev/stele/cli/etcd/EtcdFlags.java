@@ -42,11 +42,13 @@ final class EtcdFlags {
           listen-client-http-urls cipher-suites tls-min-version tls-max-version quota-backend-bytes
           auth-token auth-token-ttl auto-tls peer-auto-tls client-crl-file peer-crl-file
           client-cert-allowed-cn client-cert-allowed-hostname peer-cert-allowed-cn
-          peer-cert-allowed-hostname host-whitelist proxy discovery discovery-srv discovery-endpoints\
+          peer-cert-allowed-hostname host-whitelist proxy discovery discovery-srv discovery-endpoints
+          enable-grpc-gateway\
           """);
 
   /** Stele's own flags, which also count beside a configuration file. */
-  private static final Set<String> OWN = words("without-users api-port-offset revisions");
+  private static final Set<String> OWN =
+      words("without-users root-password-file api-port-offset revisions");
 
   /** The default URL in place of a Unix socket would admit more callers than etcd does. */
   private static final Set<String> NEED_TCP =
@@ -81,7 +83,7 @@ final class EtcdFlags {
           initial-election-tick-advance initial-corrupt-check compact-hash-check-enabled memory-mlock
           enable-lease-checkpoint enable-lease-checkpoint-persist socket-reuse-port
           socket-reuse-address txn-mode-write-with-shared-buffer stop-grpc-service-on-defrag
-          enable-distributed-tracing enable-grpc-gateway set-member-localaddr
+          enable-distributed-tracing set-member-localaddr
           peer-skip-client-san-verification enable-v2 next-cluster-version-compatible
           discovery-insecure-transport discovery-insecure-skip-tls-verify cluster-active-size
           cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
@@ -160,6 +162,7 @@ final class EtcdFlags {
     return IGNORED_SWITCHES.contains(flag)
         || flag.endsWith("client-cert-auth")
         || flag.equals("force-new-cluster")
+        || flag.equals("enable-grpc-gateway")
         || flag.equals("without-users")
         || flag.endsWith("auto-tls");
   }

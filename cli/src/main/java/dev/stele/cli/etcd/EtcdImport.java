@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Locale;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -129,7 +130,11 @@ final class EtcdImport {
     long revision = catchUpWithoutWrites(feed, writes);
     long keys = ImportLimits.require(copy.read(), leases.size());
     say(String.format(Locale.ROOT, "verifying %,d keys at revision %d", keys, revision));
-    try (ImportFile file = new ImportFile(out, UUID.randomUUID(), Instant.now(), revision, leases);
+    ImportFacts facts = new ImportFacts(UUID.randomUUID(), Instant.now(), revision, leases);
+    if (source.requiresUsers()) {
+      facts.enforce(Map.of());
+    }
+    try (ImportFile file = new ImportFile(out, facts);
         FactProgress progress = new FactProgress(terminal)) {
       Entries own = copy.read();
       Entries etcd = counted(new KeyPages(source, revision), progress, "verified %,d keys");

@@ -73,7 +73,7 @@ public final class EtcdImportCommand extends OutputCommand {
   @Option(
       names = "--without-users",
       description =
-          "Accept data whose users and roles cannot be copied: an etcd with authentication, or a snapshot of Stele whose caller could not read them.")
+          "Accept data whose users and roles cannot be copied: an etcd with authentication, or a snapshot of Stele whose caller could not read them. The restored cluster is in the mode enforce.")
   private boolean acceptsNoUsers;
 
   @Mixin private RecipientOption recipients = new RecipientOption();

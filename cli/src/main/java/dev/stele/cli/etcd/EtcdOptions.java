@@ -123,23 +123,27 @@ public final class EtcdOptions {
     return url;
   }
 
-  private Optional<AuthenticateRequest> login(Terminal terminal) throws IOException {
+  private Optional<AuthenticateRequest> login(Terminal terminal) {
     if (user == null && passwordFile == null) {
       return Optional.empty();
     }
     if (user == null || passwordFile == null) {
       throw CliException.badInput("--user", "--user and --password-file must be given together");
     }
-    byte[] text;
-    try (InputStream in = FileArguments.open(terminal, passwordFile)) {
-      text = in.readNBytes(PASSWORD_FILE_MAX_BYTES);
-    } catch (IOException e) {
-      throw CliException.badInput(
-          "--password-file", "cannot read " + FileProblem.of(terminal.resolve(passwordFile), e));
-    }
-    String password = new String(text, StandardCharsets.UTF_8).lines().findFirst().orElse("");
+    String password = password(terminal, "--password-file", passwordFile);
     return Optional.of(
         AuthenticateRequest.newBuilder().setName(user).setPassword(password).build());
+  }
+
+  /** The first line of {@code file}. */
+  static String password(Terminal terminal, String option, Path file) {
+    try (InputStream in = FileArguments.open(terminal, file)) {
+      byte[] text = in.readNBytes(PASSWORD_FILE_MAX_BYTES);
+      return new String(text, StandardCharsets.UTF_8).lines().findFirst().orElse("");
+    } catch (IOException e) {
+      throw CliException.badInput(
+          option, "cannot read " + FileProblem.of(terminal.resolve(file), e));
+    }
   }
 
   /** The client's certificate is not checked: those of etcd lack the names that Stele's have. */

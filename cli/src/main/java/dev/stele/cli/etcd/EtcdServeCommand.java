@@ -95,9 +95,9 @@ public final class EtcdServeCommand extends CliCommand {
       throws IOException, InterruptedException {
     EtcdFlags flags = new EtcdFlags(arguments, terminal.environment(), terminal.directory());
     EtcdFlagSettings settings = new EtcdFlagSettings(flags, terminal);
-    RestoredDirectory restored = new RestoredDirectory(terminal, settings);
+    RestoredDirectory restored = new RestoredDirectory(terminal, flags, settings);
     if (restored.exists()) {
-      restored.importData(flags.isOn("without-users"), flags.isOn("force-new-cluster"));
+      restored.importData();
     }
     Path directory = settings.memberDirectory();
     new ForcedCluster(terminal, settings).prepare(flags.isOn("force-new-cluster"));

@@ -4,19 +4,25 @@ package dev.stele.cli.etcd;
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.proto.v1.LeaseHolding;
 import dev.stele.server.api.etcd.snapshot.SteleOrigin;
+import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.RevisionScale;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotLease;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 
 /** Translates etcd's leases and keys into the facts of a portable snapshot. */
@@ -30,6 +36,7 @@ final class ImportFacts {
   private final long revision;
   private final SortedMap<Long, Long> leases;
   private final List<KeyValue> permissions;
+  private final SortedMap<String, String> newPermissions = new TreeMap<>();
   private long keys;
   private long keysWithMissingLease;
 
@@ -64,8 +71,29 @@ final class ImportFacts {
             Optional.empty());
   }
 
+  /** The same for a running etcd. */
+  ImportFacts(UUID cluster, Instant takenAt, long revision, SortedMap<Long, Long> leases) {
+    this(
+        RevisionScale.clusterId(cluster, FeatureLevels.SHORT_REVISIONS),
+        takenAt,
+        revision,
+        leases,
+        Optional.empty());
+  }
+
   SnapshotHeader header() {
     return header;
+  }
+
+  /**
+   * For a source whose users are lost: its keys were protected, so the new store refuses all
+   * callers except {@code users}.
+   *
+   * @param users the bodies of permission facts, by name
+   */
+  void enforce(Map<String, String> users) {
+    newPermissions.putAll(users);
+    newPermissions.put(Permissions.MODE.name(), "enforce");
   }
 
   /**
@@ -93,6 +121,11 @@ final class ImportFacts {
               fact.getVersion(),
               Optional.empty()));
     }
+    newPermissions.forEach((name, text) -> {
+      byte[] body = text.getBytes(StandardCharsets.UTF_8);
+      String key = KindNames.AUTH + "/" + name;
+      facts.add(new SnapshotFact(key, body, revision, revision, 1, Optional.empty()));
+    });
     return facts;
   }
 

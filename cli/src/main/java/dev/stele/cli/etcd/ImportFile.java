@@ -2,17 +2,11 @@
 package dev.stele.cli.etcd;
 
 import dev.stele.proto.etcd.KeyValue;
-import dev.stele.server.core.model.FeatureLevels;
-import dev.stele.server.core.model.RevisionScale;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotSummary;
 import dev.stele.snapshot.SnapshotWriter;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.time.Instant;
-import java.util.Optional;
-import java.util.SortedMap;
-import java.util.UUID;
 
 /** Writes etcd's leases and keys to a portable snapshot. */
 final class ImportFile implements AutoCloseable {
@@ -26,24 +20,6 @@ final class ImportFile implements AutoCloseable {
    */
   record Imported(
       long revision, long keys, long leases, long keysWithMissingLease, SnapshotSummary summary) {}
-
-  /**
-   * Begins the file for a running etcd.
-   *
-   * @param leases each lease's TTL in seconds, by unsigned id
-   */
-  ImportFile(
-      OutputStream out, UUID cluster, Instant takenAt, long revision, SortedMap<Long, Long> leases)
-      throws IOException {
-    this(
-        out,
-        new ImportFacts(
-            RevisionScale.clusterId(cluster, FeatureLevels.SHORT_REVISIONS),
-            takenAt,
-            revision,
-            leases,
-            Optional.empty()));
-  }
 
   /** Writes everything that precedes the keys. */
   ImportFile(OutputStream out, ImportFacts facts) throws IOException {

@@ -6,6 +6,7 @@ import dev.stele.cli.command.snapshot.RestoreWithProgress;
 import dev.stele.cli.output.FactProgress;
 import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.api.etcd.snapshot.EtcdSnapshotReader;
+import dev.stele.server.api.etcd.user.Passwords;
 import dev.stele.server.boot.StartupProbes;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.DurableFiles;
@@ -17,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.UUID;
 
 /**
@@ -25,11 +27,13 @@ import java.util.UUID;
  */
 final class RestoredDirectory {
   private final Terminal terminal;
+  private final EtcdFlags flags;
   private final EtcdFlagSettings settings;
   private final Path member;
   private final Path snap;
 
-  RestoredDirectory(Terminal terminal, EtcdFlagSettings settings) {
+  RestoredDirectory(Terminal terminal, EtcdFlags flags, EtcdFlagSettings settings) {
+    this.flags = flags;
     this.terminal = terminal;
     this.settings = settings;
     this.member = settings.memberDirectory();
@@ -42,11 +46,8 @@ final class RestoredDirectory {
 
   /**
    * Creates the node's data, and moves etcd's files aside. A crash leaves them for the next start.
-   *
-   * @param isAlone whether this member drops the others that the restore has named
    */
-  void importData(boolean acceptsNoUsers, boolean isAlone)
-      throws IOException, InterruptedException {
+  void importData() throws IOException, InterruptedException {
     if (EtcdMember.hasData(member)) {
       throw EtcdFlags.invalid(
           "data-dir",
@@ -55,7 +56,7 @@ final class RestoredDirectory {
     }
     // Earlier releases converted the database into this file, which a crash may have left.
     Files.deleteIfExists(member.resolve("import.snapshot"));
-    boolean hasPermissions;
+    String users;
     StartupProbes probes = answerProbes();
     try (probes;
         FileChannel file = FileChannel.open(snap.resolve("db"))) {
@@ -67,8 +68,7 @@ final class RestoredDirectory {
       try (FactProgress progress = new FactProgress(terminal);
           EtcdSnapshotReader database =
               EtcdSnapshotReader.openDatabase(file, member, progress.ofEtcdSnapshot())) {
-        hasPermissions =
-            restore(database, progress, acceptsNoUsers, isAlone).authMode().isPresent();
+        users = users(database, restore(database, progress));
       }
     }
     Path aside = member.resolve("imported");
@@ -78,11 +78,35 @@ final class RestoredDirectory {
     DurableFiles.REAL.sync(member);
     terminal.note(
         "imported the restored snapshot. "
-            + (hasPermissions
-                ? "Users and roles are as of that snapshot. "
-                : "It brings no users or roles, and authentication is disabled. ")
+            + users
             + aside
             + " can be deleted once you have a new backup");
+  }
+
+  private static String users(EtcdSnapshotReader database, Restored restored) {
+    if (SnapshotImport.losesUsers(database)) {
+      return "Authentication is enabled, and root is the only user: add the others again. ";
+    }
+    return restored.authMode().isPresent()
+        ? "Users and roles are as of that snapshot. "
+        : "It brings no users or roles, and authentication is disabled. ";
+  }
+
+  /** Empty if root can present a certificate instead. */
+  private Optional<String> rootPassword() {
+    String flag = "root-password-file";
+    Optional<String> password =
+        flags.get(flag).map(file -> EtcdOptions.password(terminal, "--" + flag, Path.of(file)));
+    if (password.isEmpty() && !settings.namesClientsByCertificate()) {
+      throw EtcdFlags.invalid(
+          flag,
+          "is required, because authentication stays enabled, and the passwords are lost: name a file with a new password for root, the same on every member");
+    }
+    if (password.filter(it -> it.isEmpty() || it.length() > Passwords.MAX_CHARS).isPresent()) {
+      throw EtcdFlags.invalid(
+          flag, "must have a first line of 1 to " + Passwords.MAX_CHARS + " characters");
+    }
+    return password;
   }
 
   /** The members are not known yet, and the HTTP listener does not depend on them. */
@@ -92,18 +116,11 @@ final class RestoredDirectory {
     return StartupProbes.start(alone, "importing etcd's database");
   }
 
-  private Restored restore(
-      EtcdSnapshotReader database, FactProgress progress, boolean acceptsNoUsers, boolean isAlone)
+  private Restored restore(EtcdSnapshotReader database, FactProgress progress)
       throws IOException, InterruptedException {
     RestoredMembers restored = RestoredMembers.read(member, database.consistentIndex());
-    List<PeerUrl> members = members(restored, isAlone);
-    if (database.isAuthEnabled()) {
-      throw EtcdFlags.invalid(
-          "data-dir",
-          "has authentication enabled, but Stele cannot import etcd's passwords: start etcd on it,"
-              + " run 'etcdctl auth disable', and restore a new snapshot");
-    }
-    SnapshotImport.checkUsers(terminal, database, acceptsNoUsers);
+    List<PeerUrl> members = members(restored, flags.isOn("force-new-cluster"));
+    SnapshotImport.checkUsers(database, flags.isOn("without-users"));
     // Every member must derive the same ids from its own copy. etcd's ids depend on
     // --initial-cluster-token, which tells two restores of one file apart.
     String seed =
@@ -111,13 +128,17 @@ final class RestoredDirectory {
             ? UUID.randomUUID().toString()
             : "restored at " + database.revision() + " with " + members + " as " + restored.ids();
     UUID cluster = UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
+    ImportFacts imported = SnapshotImport.facts(database, cluster);
+    if (SnapshotImport.losesUsers(database)) {
+      imported.enforce(Passwords.rootUser(imported.header().clusterId(), rootPassword()));
+    }
     long keys = SnapshotImport.checkLimits(database, progress);
     progress.close();
     SnapshotImport.noteOmissions(terminal, database);
     EtcdMember self = EtcdMember.founder(settings.peerUrl(), members, seed);
     StoreConfig config = settings.loadForRestore(self);
     self.write(member);
-    DatabaseFacts facts = new DatabaseFacts(database, SnapshotImport.facts(database, cluster));
+    DatabaseFacts facts = new DatabaseFacts(database, imported);
     return new RestoreWithProgress(terminal).run(facts, keys, settings.revisionScale(), config);
   }
 

@@ -18,6 +18,7 @@ import java.io.OutputStream;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Map;
 import java.util.UUID;
 
 /**
@@ -26,6 +27,8 @@ import java.util.UUID;
  */
 final class SnapshotImport {
   private static final int PROGRESS_EVERY = 1_000;
+  private static final String WITHOUT_USERS =
+      "With --without-users, the new cluster refuses its clients until you have added their users and roles again.";
 
   private SnapshotImport() {}
 
@@ -40,9 +43,12 @@ final class SnapshotImport {
     try (FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader snapshot =
             EtcdSnapshotReader.open(file, target.getParent(), progress.ofEtcdSnapshot())) {
-      checkUsers(terminal, snapshot, acceptsNoUsers);
+      checkUsers(snapshot, acceptsNoUsers);
       long keys = checkLimits(snapshot, progress);
       ImportFacts facts = facts(snapshot, UUID.nameUUIDFromBytes(snapshot.checksum()));
+      if (losesUsers(snapshot)) {
+        facts.enforce(Map.of());
+      }
       // The file contains every secret that etcd does.
       Imported imported =
           WholeFile.write(
@@ -55,31 +61,30 @@ final class SnapshotImport {
     }
   }
 
-  /** A cluster that had authentication must not come back open unless the operator asks for it. */
-  static void checkUsers(Terminal terminal, EtcdSnapshotReader snapshot, boolean acceptsNoUsers) {
-    if (snapshot.isAuthEnabled() && !acceptsNoUsers) {
-      throw usersAreLost();
-    }
-    if (snapshot.origin().filter(origin -> !origin.hasAllPermissions()).isEmpty()) {
+  /** Whether the keys were protected by users and roles that cannot be copied. */
+  static boolean losesUsers(EtcdSnapshotReader snapshot) {
+    return snapshot.isAuthEnabled()
+        || snapshot.origin().filter(origin -> !origin.hasAllPermissions()).isPresent();
+  }
+
+  /** No client of the old cluster could call the new one, which the operator must expect. */
+  static void checkUsers(EtcdSnapshotReader snapshot, boolean acceptsNoUsers) {
+    if (acceptsNoUsers || !losesUsers(snapshot)) {
       return;
     }
-    if (!acceptsNoUsers) {
-      throw CliException.badInput(
-              "--without-users",
-              "is required, because the caller that saved this snapshot could not read users and roles")
-          .withAdvice(
-              "Use a snapshot that root or the role backup saved. With --without-users, every client has full access until you enable authentication again.");
-    }
-    terminal.note(
-        "warning: the snapshot has no users or roles, so authentication is disabled until you add them again");
+    throw snapshot.isAuthEnabled()
+        ? usersAreLost()
+        : CliException.badInput(
+                "--without-users",
+                "is required, because the caller that saved this snapshot could not read users and roles")
+            .withAdvice("Use a snapshot that root or the role backup saved. " + WITHOUT_USERS);
   }
 
   static CliException usersAreLost() {
     return CliException.badInput(
             "--without-users",
             "is required, because etcd has authentication enabled, and its users and roles cannot be copied")
-        .withAdvice(
-            "Set cluster.auth: enforce on the new nodes, so that they refuse callers until you have added the users again. Then repeat the import with --without-users.");
+        .withAdvice(WITHOUT_USERS);
   }
 
   /** Refuses what Stele cannot store, from the index alone. Returns the number of keys. */

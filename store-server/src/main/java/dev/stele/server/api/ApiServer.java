@@ -269,12 +269,7 @@ public final class ApiServer implements AutoCloseable {
    */
   public int listenForEtcd(String host, int etcdPort, boolean isPlaintext) throws IOException {
     return sites.etcd(
-        host,
-        etcdPort,
-        isPlaintext,
-        etcdServices,
-        etcdHealth,
-        settings.etcd().orElseThrow().hosts());
+        host, etcdPort, isPlaintext, etcdServices, etcdHealth, settings.etcd().orElseThrow());
   }
 
   /** Opens the JSON listener in the same way as the etcd listener. */

@@ -9,6 +9,7 @@ import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.EtcdSettings;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.WebSettings;
 import dev.stele.server.transport.call.Rpc;
@@ -69,12 +70,19 @@ final class HttpSites {
       boolean isPlaintext,
       List<Rpc> rpcs,
       Route.Resource health,
-      List<String> hosts)
+      EtcdSettings settings)
       throws IOException {
     // All its addresses share one site, which has the metrics page.
     if (etcdSite == null) {
       etcdSite =
-          EtcdGateway.site(rpcs, context, readiness::obstacle, health, hosts, requests.readers());
+          EtcdGateway.site(
+              rpcs,
+              context,
+              readiness::obstacle,
+              health,
+              settings.hasGateway(),
+              settings.hosts(),
+              requests.readers());
     }
     return isPlaintext
         ? listen("etcd", host, port, etcdSite, connections.plaintextAcceptor("etcd"))

@@ -126,6 +126,7 @@ final class PartSettings {
         etcd.name(),
         !etcd.plaintext().isEmpty(),
         etcd.tokenTtl(),
+        etcd.gateway(),
         ownHosts(config));
   }
 

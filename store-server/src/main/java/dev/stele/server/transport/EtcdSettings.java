@@ -17,6 +17,7 @@ import java.util.List;
  * @param name the member name under {@code stele etcd serve}; otherwise empty
  * @param hasPlaintext whether one of its addresses is exempt from TLS
  * @param tokenTtl how long the token of a login may stay unused
+ * @param hasGateway whether etcd's JSON gateway is served
  * @param hosts the names under which HTTP clients may call a loopback address
  */
 public record EtcdSettings(
@@ -29,6 +30,7 @@ public record EtcdSettings(
     String name,
     boolean hasPlaintext,
     Duration tokenTtl,
+    boolean hasGateway,
     List<String> hosts) {
   /** etcd's default. */
   public static final Duration TOKEN_TTL = Duration.ofMinutes(5);

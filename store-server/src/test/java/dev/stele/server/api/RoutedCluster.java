@@ -236,7 +236,8 @@ final class RoutedCluster implements AutoCloseable {
                     old.etcd().name(),
                     clientCertAuth,
                     List.of(),
-                    old.etcd().quotaBytes()),
+                    old.etcd().quotaBytes(),
+                    old.etcd().gateway()),
                 old.web(),
                 old.trace(),
                 StoreConfig.Relay.OFF));

@@ -28,6 +28,7 @@ final class TestSite {
             node.context,
             Optional::empty,
             node.server().etcdHealth(),
+            true,
             List.of(),
             Runnable::run);
     Routes routes =

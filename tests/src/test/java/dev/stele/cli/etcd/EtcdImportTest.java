@@ -195,6 +195,11 @@ final class EtcdImportTest {
               .from(etcd.url, "--user=root", "--password-file=-", "--without-users");
       assertThat(result.code()).as(result.err()).isZero();
       assertThat(keysInFile()).isEqualTo(keys);
+      try (SnapshotReader reader = SnapshotReader.open(file())) {
+        SnapshotFact first = reader.next().orElseThrow();
+        assertThat(first.key()).isEqualTo("stele-auth/mode");
+        assertThat(first.body()).asString(StandardCharsets.UTF_8).isEqualTo("enforce");
+      }
     }
   }
 
@@ -293,7 +298,7 @@ final class EtcdImportTest {
     try (SnapshotReader reader = SnapshotReader.open(file())) {
       for (Optional<SnapshotFact> next = reader.next(); next.isPresent(); next = reader.next()) {
         SnapshotFact fact = next.get();
-        if (!fact.kind().equals("lease")) {
+        if (fact.kind().equals("stele-etcd")) {
           keys.add(
               KeyValue.newBuilder()
                   .setKey(ByteString.copyFrom(EtcdKeys.decode(Key.of(fact.key())).unsafeArray()))

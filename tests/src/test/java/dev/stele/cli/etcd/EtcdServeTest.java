@@ -30,7 +30,10 @@ import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
@@ -465,6 +468,74 @@ final class EtcdServeTest {
           .hasMessageContaining("could not read users");
       a.start("--client-cert-auth", "--without-users").ready();
       assertThat(a.etcdctl("get /web --print-value-only")).isEqualTo("1");
+      assertThat(ServedMember.etcdctl(directory, a.clientUrl, "app", "get /web"))
+          .contains("permission denied");
+    }
+  }
+
+  @Test
+  void theKeysOfAnEtcdWithAuthenticationStayProtected() throws Exception {
+    Path backup = directory.resolve("backup.db");
+    try (RealEtcd etcd = RealEtcd.start(directory, "--bcrypt-cost=4")) {
+      for (String command :
+          List.of(
+              "put /web 1",
+              "user add root:old",
+              "auth enable",
+              "--user=root:old snapshot save " + backup)) {
+        assertThat(ServedMember.run(directory, "etcdctl --endpoints=" + etcd.url + " " + command))
+            .doesNotContain("exit code");
+      }
+    }
+    try (ServedMember a = new ServedMember(directory, "a")) {
+      RealEtcd.snapshot("restore", backup.toString(), "--data-dir=" + a.data);
+      assertThatThrownBy(a::start).hasMessageContaining("etcd has authentication enabled");
+      assertThatThrownBy(() -> a.start("--without-users"))
+          .hasMessageContaining("--root-password-file is required");
+      Files.writeString(directory.resolve("password"), "\n");
+      assertThatThrownBy(() -> a.start("--without-users", "--root-password-file=password"))
+          .hasMessageContaining("must have a first line");
+      Files.writeString(directory.resolve("password"), "new\n");
+      a.start("--without-users", "--root-password-file=password").ready();
+
+      assertThat(a.etcdctl("get /web")).contains("exit code");
+      assertThat(a.etcdctl("--user=root:old get /web")).contains("authentication failed");
+      assertThat(a.etcdctl("--user=root:new get /web --print-value-only")).isEqualTo("1");
+      assertThat(a.etcdctl("--user=root:new user add web:first")).isEqualTo("User web created");
+    }
+  }
+
+  @Test
+  void theJsonGatewayCanBeDisabledAsInEtcd() throws Exception {
+    String flag = "--enable-grpc-gateway=false";
+    try (ServedMember a = new ServedMember(directory, "a");
+        RealEtcd etcd = RealEtcd.start(directory, flag);
+        HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+      String url = a.clientUrl.replace("https", "http");
+      String peer = "-peer-urls=" + a.peerUrl.replace("https", "http");
+      a.startWith(
+              List.of(
+                  "--listen-client-urls=" + url,
+                  "--listen" + peer,
+                  "--initial-advertise" + peer,
+                  flag))
+          .ready();
+
+      for (String server : List.of(etcd.url, url)) {
+        HttpRequest range =
+            HttpRequest.newBuilder(URI.create(server + "/v3/kv/range"))
+                .POST(BodyPublishers.ofString("{\"key\":\"YQ==\"}"))
+                .build();
+        HttpRequest version = HttpRequest.newBuilder(URI.create(server + "/version")).build();
+        assertThat(http.send(range, BodyHandlers.discarding()).statusCode())
+            .as(server)
+            .isEqualTo(404);
+        assertThat(http.send(version, BodyHandlers.discarding()).statusCode())
+            .as(server)
+            .isEqualTo(200);
+        assertThat(ServedMember.run(directory, "etcdctl --endpoints=" + server + " put a 1"))
+            .isEqualTo("OK");
+      }
     }
   }
 

@@ -51,11 +51,14 @@ public final class EtcdGateway {
       ServerContext context,
       Supplier<Optional<String>> obstacle,
       Route.Resource health,
+      boolean hasGateway,
       List<String> hosts,
       Executor readers) {
     EtcdGateway gateway = new EtcdGateway(obstacle);
-    gateway.addCalls();
-    gateway.addUserCalls();
+    if (hasGateway) {
+      gateway.addCalls();
+      gateway.addUserCalls();
+    }
     gateway.addPages(health);
     if (context.meters() instanceof PrometheusMeterRegistry registry) {
       EtcdMetricsPage metrics = new EtcdMetricsPage(registry, context.ticker());

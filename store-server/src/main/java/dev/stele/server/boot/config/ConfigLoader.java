@@ -358,7 +358,8 @@ public final class ConfigLoader {
           get(Settings.ETCD_NAME),
           get(Settings.ETCD_CLIENT_CERT_AUTH),
           get(Settings.ETCD_PLAINTEXT),
-          get(Settings.ETCD_QUOTA));
+          get(Settings.ETCD_QUOTA),
+          get(Settings.ETCD_GATEWAY));
     }
 
     private StoreConfig.Storage storage() {

@@ -66,6 +66,7 @@ public final class EffectiveSettings {
     put(Settings.ETCD_KEY, config.etcd().key());
     put(Settings.ETCD_CLIENT_CA, config.etcd().clientCa());
     put(Settings.ETCD_CLIENT_CERT_AUTH, config.etcd().clientCertAuth());
+    put(Settings.ETCD_GATEWAY, config.etcd().gateway());
     put(Settings.WEB_LISTEN, config.web().listen());
     put(Settings.WEB_HOSTS, config.web().hosts());
     put(Settings.WEB_ORIGINS, config.web().origins());

@@ -416,6 +416,13 @@ public final class Settings {
           "Whether a certificate's common name identifies its caller. If false, the certificate only"
               + " admits the connection, and the client needs a password or a token for any role.");
 
+  static final Setting<Boolean> ETCD_GATEWAY =
+      new Setting<>(
+          "etcd.gateway",
+          flag(),
+          true,
+          "Whether the etcd listener also serves etcd's JSON gateway, at /v3/.");
+
   static final Setting<Optional<Endpoint>> WEB_LISTEN =
       new Setting<>(
           "web.listen",
@@ -755,6 +762,7 @@ public final class Settings {
           ETCD_KEY,
           ETCD_CLIENT_CA,
           ETCD_CLIENT_CERT_AUTH,
+          ETCD_GATEWAY,
           WEB_LISTEN,
           WEB_HOSTS,
           WEB_ORIGINS,

@@ -395,6 +395,7 @@ public record StoreConfig(
    * @param clientCertAuth whether a common name identifies a caller
    * @param plaintext the addresses that are exempt from TLS, each {@code host:port}
    * @param quotaBytes the size of the store from which new data is rejected
+   * @param gateway whether etcd's JSON gateway is served
    */
   public record Etcd(
       Optional<Endpoint> listen,
@@ -410,7 +411,8 @@ public record StoreConfig(
       String name,
       boolean clientCertAuth,
       List<String> plaintext,
-      long quotaBytes) {
+      long quotaBytes,
+      boolean gateway) {
     /** The listener is off. */
     public static final Etcd OFF =
         new Etcd(
@@ -427,7 +429,8 @@ public record StoreConfig(
             "",
             true,
             List.of(),
-            Settings.ETCD_QUOTA.defaultValue());
+            Settings.ETCD_QUOTA.defaultValue(),
+            true);
 
     public Etcd {
       listen = Settings.ETCD_LISTEN.require(listen);

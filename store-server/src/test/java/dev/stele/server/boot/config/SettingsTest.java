@@ -91,6 +91,7 @@ final class SettingsTest {
         row("etcd.token-ttl", List.of("1s", "8760h"), List.of("0s", "8761h")),
         row("etcd.progress-interval", List.of("100ms", "1h"), List.of("99ms", "61m")),
         // ConfigRulesTest checks what the files need.
+        row("etcd.gateway", List.of("true", "false"), List.of("off")),
         row("etcd.max-txn-ops", List.of("1", "4096"), List.of("0", "4097")),
         row("etcd.max-request-bytes", List.of("1KiB", "3MiB"), List.of("1023B", "3073KiB")),
         row("etcd.cert", List.of(""), List.of("a\0b")),

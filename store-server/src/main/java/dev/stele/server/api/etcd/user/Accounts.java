@@ -42,7 +42,7 @@ import java.util.stream.Stream;
  * {@code admin}.
  */
 final class Accounts {
-  private static final String ROOT = "root";
+  static final String ROOT = "root";
   private static final String MODE = "mode";
   private static final String USERS = "token/";
   private static final String GRANTS = "grant/etcd/";
@@ -83,6 +83,15 @@ final class Accounts {
     isEnabled = !view.permissions().isOpen();
     isAdmin = view.rights(caller).key(Access.WRITE, Permissions.MODE) == Rights.Verdict.ALLOWED;
     isAdmitted = isAdmin || (opensToAll && !isEnabled);
+  }
+
+  /** The grant and the token of the user root, by the names of their facts. */
+  static Map<String, String> root(String sha256) {
+    return Map.of(
+        GRANTS + ROOT,
+        String.join("\n", grant(ROOT, List.of(ROOT))),
+        USERS + ROOT,
+        "sha256 " + sha256);
   }
 
   static boolean isName(String name) {
@@ -299,12 +308,16 @@ final class Accounts {
   private void setRoles(String user, List<String> roles) {
     if (roles.isEmpty()) {
       delete(GRANTS + user);
-      return;
+    } else {
+      put(GRANTS + user, grant(user, roles));
     }
+  }
+
+  private static List<String> grant(String user, List<String> roles) {
     List<String> lines =
         new ArrayList<>(List.of("name " + Principal.TOKEN + user, "name " + EtcdTls.SCHEME + user));
     roles.forEach(role -> lines.add(role.equals(ROOT) ? GRANTED_ROOT : GRANTED + role));
-    put(GRANTS + user, lines);
+    return lines;
   }
 
   private void requireUser(String user) {

@@ -41,7 +41,8 @@ public final class Passwords {
 
   private static final int SECRET_BYTES = 32;
   private static final int MAX_QUEUED = 256;
-  private static final int MAX_CHARS = 1_024;
+  public static final int MAX_CHARS = 1_024;
+  private static final String NO_TOKEN_SHA256 = "0".repeat(64);
   private static final Pattern TOKEN = Pattern.compile("stele_[A-Za-z0-9_-]{43}");
 
   private final ServerContext context;
@@ -87,6 +88,26 @@ public final class Passwords {
     this.areAccepted = hasPlaintext || context.tls().forEtcdClients().isPresent();
   }
 
+  /**
+   * The permission facts of etcd's user root in a new store, by name. Every node derives the same.
+   *
+   * @param password empty if root can only present a certificate
+   */
+  public static Map<String, String> rootUser(String clusterId, Optional<String> password) {
+    return Accounts.root(
+        password
+            .map(text ->
+                TOKEN.matcher(text).matches()
+                    ? AccessToken.of(text).orElseThrow()
+                    : derive(text, salt(clusterId, Accounts.ROOT)).token())
+            .map(AccessToken::sha256)
+            .orElse(NO_TOKEN_SHA256));
+  }
+
+  private static String salt(String clusterId, String user) {
+    return clusterId + "/" + user;
+  }
+
   /** Whether any address of this node accepts passwords. */
   boolean areAccepted() {
     return areAccepted;
@@ -105,7 +126,7 @@ public final class Passwords {
     if (password.isEmpty() || password.length() > MAX_CHARS || !Accounts.isName(user)) {
       return CallResult.now(EtcdError.AUTH_FAILED.failure());
     }
-    String salt = context.store().meta().identity().orElseThrow().clusterId() + "/" + user;
+    String salt = salt(context.store().meta().identity().orElseThrow().clusterId(), user);
     Bytes digest = digest(salt, password);
     Optional<Secret> recalled = recall(user, digest);
     if (recalled.isPresent()) {
