@@ -6,7 +6,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollSocketChannel;
@@ -46,7 +45,7 @@ public final class LoopGroup extends MultiThreadIoEventLoopGroup {
 
   @Override
   protected IoEventLoop newChild(Executor threads, IoHandlerFactory pollers, Object... unused) {
-    return new SingleThreadIoEventLoop(this, threads, pollers) {
+    return new RestingLoop(this, threads, pollers) {
       @Override
       protected void run() {
         while (true) {

@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.net.LoopGroup;
+import dev.stele.server.net.RestingLoop;
 import dev.stele.tls.HostResolver;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
@@ -14,7 +15,6 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.ServerChannel;
-import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollServerSocketChannel;
@@ -22,6 +22,7 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.util.concurrent.FastThreadLocalThread;
+import io.netty.util.concurrent.ThreadPerTaskExecutor;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Set;
@@ -103,7 +104,7 @@ final class TransportThreads {
           thread.setDaemon(true);
           return thread;
         };
-    return new SingleThreadIoEventLoop(null, threads, LoopGroup.pollers()) {
+    return new RestingLoop(null, new ThreadPerTaskExecutor(threads), LoopGroup.pollers()) {
       @Override
       protected void run() {
         super.run();
