@@ -78,9 +78,13 @@ public final class ElectionTimeouts implements DivisionProperties {
     ownUntilNanos = ticker.nanos() + HOLD.toNanos();
   }
 
+  public static boolean isOverloaded(Division division) {
+    return division.properties() instanceof ElectionTimeouts own && own.isAhead(own.ownUntilNanos);
+  }
+
   /** Marks the append of an overloaded leader, in a field that Ratis does not use for appends. */
   public static AppendEntriesRequestProto sending(Division from, AppendEntriesRequestProto append) {
-    return from.properties() instanceof ElectionTimeouts own && own.isAhead(own.ownUntilNanos)
+    return isOverloaded(from)
         ? append.toBuilder()
             .setServerRequest(append.getServerRequest().toBuilder().setTimeoutMs(HOLD.toMillis()))
             .build()

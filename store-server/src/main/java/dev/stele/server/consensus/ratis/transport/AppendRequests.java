@@ -19,13 +19,23 @@ final class AppendRequests {
   /** The minimum interval at which a follower gets every node's commit index. */
   private static final long COMMIT_INFOS_NANOS = 100_000_000;
 
+  /** How long an idle leader repeats a header. */
+  private static final long REPEAT_NANOS = 2_000_000_000;
+
+  private static final long UNSETTLED = Long.MIN_VALUE;
+
   private final LogAppender appender;
   private final TransportSettings settings;
 
   /** The addresses and the term of the last header that Ratis built, and when it did. */
   private ByteString shortHeader = ByteString.EMPTY;
 
+  private ByteString fullHeader = ByteString.EMPTY;
   private long headerNanos;
+
+  /** The commit index of every node in that header, if all have the same. */
+  private long settledIndex = UNSETTLED;
+
   private long term = AppendRequest.NO_TERM;
 
   /** The last entry that was sent, which usually precedes the next request. */
@@ -60,14 +70,16 @@ final class AppendRequests {
     long committed = appender.getRaftLog().getLastCommittedIndex();
     // The follower may commit only what this request proves to match.
     long matched = (previousTerm == AppendRequest.NO_TERM ? -1 : next - 1) + entries.size();
-    ByteString header = shortHeader;
-    if (settings.ticker().nanos() - headerNanos >= COMMIT_INFOS_NANOS
+    long ageNanos = settings.ticker().nanos() - headerNanos;
+    boolean isFull = ageNanos >= COMMIT_INFOS_NANOS;
+    ByteString header = isFull ? fullHeader : shortHeader;
+    if ((isFull && !(entries.isEmpty() && isUnchanged(committed, ageNanos)))
         || previousTerm == AppendRequest.NO_TERM
         || committed > matched
         || appender.getLeaderState().isFollowerBootstrapping(appender.getFollower())
         // Last, so that everything above was read in this leader's term.
         || appender.getServer().getInfo().getCurrentTerm() != term) {
-      header = fullHeader();
+      header = buildHeaders();
     }
     if (!entries.isEmpty()) {
       lastTerm = entries.get(entries.size() - 1).getTerm();
@@ -76,8 +88,15 @@ final class AppendRequests {
     return new AppendRequest(header, previousTerm, next - 1, entries, Math.min(committed, matched));
   }
 
-  /** Ratis checks here that the term is still this leader's. */
-  private ByteString fullHeader() {
+  /** Whether Ratis would build the last header again. */
+  private boolean isUnchanged(long committed, long ageNanos) {
+    return committed == settledIndex
+        && ageNanos < REPEAT_NANOS
+        && !ElectionTimeouts.isOverloaded(appender.getServer());
+  }
+
+  /** Returns the full header. Ratis checks here that the term is still this leader's. */
+  private ByteString buildHeaders() {
     AppendEntriesRequestProto built =
         ElectionTimeouts.sending(
             appender.getServer(),
@@ -89,10 +108,26 @@ final class AppendRequests {
         built.toBuilder()
             .setServerRequest(settings.history().stamp(built.getServerRequest()))
             .clearLeaderCommit();
-    ByteString full = header.build().toByteString();
+    fullHeader = header.build().toByteString();
     shortHeader = header.clearCommitInfos().clearInitializing().build().toByteString();
     headerNanos = settings.ticker().nanos();
     term = built.getLeaderTerm();
-    return full;
+    settledIndex = settledIndex(built);
+    return fullHeader;
+  }
+
+  private static long settledIndex(AppendEntriesRequestProto header) {
+    if (header.getCommitInfosCount() == 0
+        || header.getInitializing()
+        || header.getServerRequest().getTimeoutMs() != 0) {
+      return UNSETTLED;
+    }
+    long index = header.getCommitInfos(0).getCommitIndex();
+    for (int i = 1; i < header.getCommitInfosCount(); i++) {
+      if (header.getCommitInfos(i).getCommitIndex() != index) {
+        return UNSETTLED;
+      }
+    }
+    return index;
   }
 }
