@@ -16,6 +16,7 @@ import io.micrometer.core.instrument.Tags;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +33,7 @@ final class ConsensusMetrics {
   private final MultiGauge factsLimit;
   private final MultiGauge lag;
   private @Nullable StoreMeta refreshed;
+  private Set<String> shownPeers = Set.of();
   private final TenantMetrics tenants;
 
   ConsensusMetrics(
@@ -122,13 +124,16 @@ final class ConsensusMetrics {
   }
 
   private void refreshPeers() {
-    List<Row<?>> peers = new ArrayList<>();
-    if (role() == Role.LEADER) {
-      for (String peer : peerCommits.get().keySet()) {
-        peers.add(Row.of(Tags.of("peer", peer), () -> lagOf(peer)));
-      }
+    Set<String> peers = role() == Role.LEADER ? peerCommits.get().keySet() : Set.of();
+    if (peers.equals(shownPeers)) {
+      return;
     }
-    lag.register(peers, false);
+    shownPeers = Set.copyOf(peers);
+    List<Row<?>> rows = new ArrayList<>();
+    for (String peer : peers) {
+      rows.add(Row.of(Tags.of("peer", peer), () -> lagOf(peer)));
+    }
+    lag.register(rows, false);
   }
 
   private long maxFacts(String kind) {
@@ -152,7 +157,7 @@ final class ConsensusMetrics {
   }
 
   private Role role() {
-    return leadership.standing().role();
+    return leadership.role();
   }
 
   private void gauge(String name, String description, ToDoubleFunction<ConsensusMetrics> value) {

@@ -98,9 +98,9 @@ final class Inquiry implements Witness {
     unlessClosed(() -> {
       askIfDue();
       evidence.refresh();
-      evidence.save();
+      boolean isReverted = evidence.save();
       copy()
-          .or(this::ownDoubt)
+          .or(() -> ownDoubt(isReverted))
           .ifPresentOrElse(
               why -> parts.alarms().raise(Alarm.COPIED_NODE, why),
               () -> parts.alarms().clear(Alarm.COPIED_NODE));
@@ -115,12 +115,11 @@ final class Inquiry implements Witness {
     }
   }
 
-  private Optional<String> ownDoubt() {
-    Evidence known = evidence.get();
-    return parts.lifecycle().state().usesRaft() && known.isReverted(evidence.own())
+  private Optional<String> ownDoubt(boolean isReverted) {
+    return isReverted && parts.lifecycle().state().usesRaft()
         ? Optional.of(
             "this node has acknowledged entry "
-                + known.acknowledged().index()
+                + evidence.get().acknowledged().index()
                 + ", but runs on an earlier copy of its data. Until it has caught up, it confirms"
                 + " no reads, and votes only if all voters are running")
         : Optional.empty();
@@ -139,10 +138,11 @@ final class Inquiry implements Witness {
       return;
     }
     long now = parts.ticker().nanos();
-    Set<String> peers = peers();
+    Set<String> peers = raft.cluster().peerIds();
     endedNanos.keySet().retainAll(peers);
     evidence.update(known -> known.among(peers));
-    if (endedNanos.keySet().containsAll(peers)) {
+    boolean hasAskedAll = endedNanos.keySet().containsAll(peers);
+    if (hasAskedAll) {
       evidence.update(Evidence::asked);
     }
     Evidence known = evidence.get();
@@ -152,7 +152,7 @@ final class Inquiry implements Witness {
     }
     wasReached |= known.isReached();
     firstNanos = firstNanos == null ? now : firstNanos;
-    boolean isInDoubt = known.isInDoubt(own) || !endedNanos.keySet().containsAll(peers);
+    boolean isInDoubt = known.isInDoubt(own) || !hasAskedAll;
     // Until there is a leader, a peer that starts a little later may have a better log.
     boolean isEager =
         now - firstNanos < EAGER_FOR.toNanos()
@@ -169,13 +169,6 @@ final class Inquiry implements Witness {
       boolean isWaiting = !isEager && !known.mayCampaign(own) && own.voters().size() > 2;
       explain(!known.isReached() && (isWaiting || known.isMissed()));
     }
-  }
-
-  private Set<String> peers() {
-    return raft.cluster().nodes().stream()
-        .map(NodeAddress::id)
-        .filter(id -> !id.equals(self))
-        .collect(Collectors.toSet());
   }
 
   private boolean follows() {
@@ -261,7 +254,7 @@ final class Inquiry implements Witness {
             .orElse(reply.isWithheld() ? Testimony.WITHHELD : Testimony.SILENCE);
     Own own = evidence.own();
     evidence.update(known -> known.answered(own, peer, testimony, millis));
-    if (endedNanos.keySet().containsAll(peers())) {
+    if (endedNanos.keySet().containsAll(raft.cluster().peerIds())) {
       evidence.update(Evidence::asked);
     }
     evidence.refresh();

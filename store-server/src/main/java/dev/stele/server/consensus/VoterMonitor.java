@@ -28,6 +28,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reports the voters that are down, and how many more may fail. The evidence is the responses to
@@ -39,6 +40,9 @@ import java.util.stream.Stream;
 final class VoterMonitor {
   /** Longer than an election, or the restart of a process. */
   private static final long MIN_TIMEOUT_MILLIS = 10_000;
+
+  /** Shorter than half of any timeout, so no voter can go from responsive to down in between. */
+  private static final long QUIET_MILLIS = 2_000;
 
   private final String self;
   private final long timeoutMillis;
@@ -61,12 +65,23 @@ final class VoterMonitor {
   private long runningSinceMillis;
   private long keepsAlarmUntilMillis = Long.MIN_VALUE;
   private boolean isClosed;
+  private @Nullable Quiet quiet;
   private volatile Report report = new Report(0, Map.of(), OptionalInt.empty());
 
   /**
    * @param isUp by node id, for each voter whose state is known
    */
   private record Report(int voters, Map<String, Boolean> isUp, OptionalInt tolerated) {}
+
+  /** At this time, every voter had lately responded, and had committed {@code commitIndex}. */
+  private record Quiet(Voters voters, long commitIndex, long atMillis) {
+    boolean holds(Standing standing, Voters now, long nowMillis) {
+      return nowMillis - atMillis < QUIET_MILLIS
+          && standing.role() == Role.LEADER
+          && standing.commitIndex() == commitIndex
+          && now.equals(voters);
+    }
+  }
 
   /**
    * @param self this node's Raft id
@@ -117,9 +132,14 @@ final class VoterMonitor {
     if (wasAway || standing.term() != term) {
       watchedSince.clear();
       committed.clear();
+      quiet = null;
     }
     term = standing.term();
     checkedMillis = nowMillis;
+    if (quiet != null && quiet.holds(standing, voters, nowMillis)) {
+      return;
+    }
+    quiet = null;
     publish(
         standing.role() == Role.LEADER
             ? asLeader(standing, voters, nowMillis)
@@ -157,10 +177,19 @@ final class VoterMonitor {
       keepsAlarmUntilMillis = Long.MIN_VALUE;
     }
     clearIfOver(nowMillis);
+    if (knowsAll && all.stream().allMatch(id -> isQuiet(id, followers, standing))) {
+      quiet = new Quiet(voters, standing.commitIndex(), nowMillis);
+    }
     return new Report(
         voters.current().size(),
         isUp,
         knowsAll && knowsLag ? OptionalInt.of(spare) : OptionalInt.empty());
+  }
+
+  private boolean isQuiet(String voter, Progress followers, Standing standing) {
+    return voter.equals(self)
+        || (followers.silentMillis().getOrDefault(voter, Long.MAX_VALUE) < timeoutMillis / 2
+            && followers.commits().getOrDefault(voter, -1L) >= standing.commitIndex());
   }
 
   /**

@@ -31,9 +31,12 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.regex.Pattern;
 
 /** Reads the status and the state's hash of every node, this one and the others. */
 public final class NodeStatusReader implements PeerStateHashes {
+  private static final Pattern ALL_INTERFACES = Pattern.compile("\\[?[0.:]+]?");
+
   private final ServerContext context;
   private final PeerClient peers;
   private final Readiness readiness;
@@ -216,7 +219,7 @@ public final class NodeStatusReader implements PeerStateHashes {
 
   /** A listener on all interfaces is shown with the host that the cluster knows the node by. */
   private static String address(NodeAddress self, String host, int port) {
-    if (host.matches("\\[?[0.:]+]?")) {
+    if (ALL_INTERFACES.matcher(host).matches()) {
       return self.api().substring(0, self.api().lastIndexOf(':') + 1) + port;
     }
     return (host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host) + ":" + port;

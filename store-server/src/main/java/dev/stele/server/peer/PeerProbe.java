@@ -3,12 +3,14 @@ package dev.stele.server.peer;
 
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmTermResponse;
+import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.RaftIds;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.PeerClient;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /** Tests the link to a peer. Every release answers without a worker thread or its disk. */
@@ -19,12 +21,13 @@ public final class PeerProbe {
   public static CompletableFuture<Optional<String>> send(
       ServerContext context, PeerClient peers, NodeAddress node, Duration timeout) {
     // A node that has rejoined answers only to the id of its incarnation.
-    String raftId =
-        context.membership().repairs().stream()
-            .flatMap(repairs -> repairs.raftIds().stream())
-            .filter(id -> RaftIds.node(id).equals(node.id()))
-            .findFirst()
-            .orElse(node.id());
+    String raftId = node.id();
+    for (String id :
+        context.membership().repairs().map(Membership.Repairs::raftIds).orElse(Set.of())) {
+      if (RaftIds.node(id).equals(node.id())) {
+        raftId = id;
+      }
+    }
     ConfirmTermRequest request =
         ConfirmTermRequest.newBuilder()
             .setGroupId(context.peerQueries().groupId())

@@ -2,10 +2,12 @@
 package dev.stele.server.peer;
 
 import dev.stele.proto.peer.v1.NodeResponse;
+import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Health;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -79,9 +81,9 @@ final class Succession {
       return Optional.empty();
     }
     for (Cause cause : Cause.values()) {
-      List<NodeResponse> better =
-          peers.stream().filter(peer -> isBetter(cause, self, peer)).toList();
-      List<String> successors = successors(better);
+      List<NodeResponse> better = new ArrayList<>(peers);
+      better.removeIf(peer -> !isBetter(cause, self, peer));
+      List<String> successors = better.isEmpty() ? List.of() : successors(better);
       if (!successors.isEmpty() && (cause == Cause.PRIORITY || 2 * better.size() > voters)) {
         return whenSettled(cause, successors, nowNanos);
       }
@@ -176,7 +178,11 @@ final class Succession {
   }
 
   static boolean has(NodeResponse peer, Alarm alarm) {
-    return peer.getStatus().getAlarmsList().stream()
-        .anyMatch(raised -> raised.getName().equals(alarm.name()));
+    for (NodeAlarm raised : peer.getStatus().getAlarmsList()) {
+      if (raised.getName().equals(alarm.name())) {
+        return true;
+      }
+    }
+    return false;
   }
 }

@@ -31,7 +31,7 @@ final class VoterMonitorTest {
       new VoterMonitor(
           "a",
           Duration.ofSeconds(1),
-          () -> new Progress(commits, silentMillis),
+          this::progress,
           id -> Optional.of(new NodeAddress(id, id + ":7400", id + ":7401")),
           () -> usesRaft,
           alarms,
@@ -40,6 +40,12 @@ final class VoterMonitorTest {
   private long term = 1;
   private long commitIndex = 1_000_000;
   private long nowMillis;
+  private int samples;
+
+  private Progress progress() {
+    samples++;
+    return new Progress(commits, silentMillis);
+  }
 
   private void elect() {
     term++;
@@ -108,6 +114,23 @@ final class VoterMonitorTest {
   }
 
   @Test
+  void anIdleLeaderSamplesLessOftenAndStillFindsAVoterDownAfterTenSeconds() {
+    lead(12, "b", "c");
+    samples = 0;
+    for (int i = 0; i < 10; i++) {
+      check(Role.LEADER, 0);
+    }
+    assertThat(samples).isEqualTo(5);
+
+    for (long second = 1; second <= 10; second++) {
+      assertThat(shown()).isEqualTo("1 of 3 [a=1, b=1, c=1]");
+      silentMillis.put("c", second * 1_000);
+      check(Role.LEADER, 0);
+    }
+    assertThat(shown()).isEqualTo("0 of 3 [a=1, b=1, c=0] alarm");
+  }
+
+  @Test
   void aVoterThatIsOverTenSecondsBehindCannotReplaceAnother() {
     lead(11, "b", "c");
     for (long seconds : new long[] {3, 10, 0, 11, 30, 12, 9}) {
@@ -155,6 +178,7 @@ final class VoterMonitorTest {
   void aLeaderThatStepsDownDuringACheckBlamesNoVoter() {
     lead(20, "b", "c");
     silentMillis.clear();
+    commitIndex++;
     check(Role.LEADER, 0);
     assertThat(shown()).isEqualTo("? of 3 [a=1]");
   }

@@ -149,6 +149,9 @@ public record Evidence(
 
   /** Forgets the peers that are no longer members. */
   public Evidence among(Set<String> members) {
+    if (members.containsAll(heard.keySet())) {
+      return this;
+    }
     SortedMap<String, Heard> kept = new TreeMap<>(heard);
     kept.keySet().retainAll(members);
     return new Evidence(hasAsked, isReached, acknowledged, Collections.unmodifiableSortedMap(kept));
@@ -165,11 +168,16 @@ public record Evidence(
       return Optional.of(acknowledged);
     }
     // Stale entries can reach an index without a term. The member also had all commits before it.
-    return heard.values().stream()
-        .map(Heard::committed)
-        .filter(entry -> acknowledged.term() == 0 && entry.index() <= acknowledged.index())
-        .filter(entry -> !reaches(own.last(), entry))
-        .reduce(Evidence::later);
+    Optional<LogPosition> lacked = Optional.empty();
+    for (Heard peer : heard.values()) {
+      LogPosition entry = peer.committed();
+      if (acknowledged.term() == 0
+          && entry.index() <= acknowledged.index()
+          && !reaches(own.last(), entry)) {
+        lacked = Optional.of(later(lacked.orElse(entry), entry));
+      }
+    }
+    return lacked;
   }
 
   /**
@@ -282,7 +290,12 @@ public record Evidence(
 
   /** A peer that has found another process at this member's address. */
   public Optional<String> twinWitness() {
-    return heard.keySet().stream().filter(id -> testimony(id).found() == Found.TWIN).findFirst();
+    for (String peer : heard.keySet()) {
+      if (testimony(peer).found() == Found.TWIN) {
+        return Optional.of(peer);
+      }
+    }
+    return Optional.empty();
   }
 
   /** Whether voters that are a quorum by themselves cannot reach this process. */
@@ -313,6 +326,10 @@ public record Evidence(
 
   /** Why this process must stop permanently. It is only ever about the process's own data. */
   public Optional<Damage> damage(Own own) {
+    // The usual case, which a node checks several times a second.
+    if (own.voters().size() > 1 && twinWitness().isEmpty()) {
+      return Optional.empty();
+    }
     List<Testimony> voters = own.otherVoters().map(this::testimony).toList();
     if (!voters.isEmpty()) {
       boolean isCopy =

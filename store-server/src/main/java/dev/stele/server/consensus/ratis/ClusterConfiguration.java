@@ -15,8 +15,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -38,6 +40,7 @@ import org.apache.ratis.protocol.SetConfigurationRequest.Arguments;
 import org.apache.ratis.protocol.SetConfigurationRequest.Mode;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,6 +69,7 @@ public final class ClusterConfiguration implements Nodes {
   private final LongSupplier callIds;
   private final PeerAddresses addresses;
   private volatile @Nullable Known known;
+  private volatile @Nullable Settled settled;
 
   ClusterConfiguration(
       RaftServer server,
@@ -88,7 +92,22 @@ public final class ClusterConfiguration implements Nodes {
       Set<String> removed,
       Map<String, RaftPeer> peers,
       Map<String, String> raftIds,
-      Map<String, Intent> intents) {}
+      Map<String, Intent> intents,
+      Electorate electorate,
+      Set<String> peerIds) {}
+
+  /** The ids of the voters in both halves of a configuration, and the configuration's index. */
+  record Electorate(List<String> voters, long index) {}
+
+  /**
+   * The members' commit indexes.
+   *
+   * @param byPeer by node id, without this node
+   */
+  record Commits(Map<String, Long> byRaftId, Map<String, Long> byPeer) {}
+
+  /** Every member has committed the leader's whole log, which ends at {@code index}. */
+  private record Settled(Known known, long index, Commits commits) {}
 
   /** A node that a change adds as a learner, possibly in place of its earlier incarnation. */
   public record Arrival(String raftId, Intent intent) {}
@@ -108,6 +127,15 @@ public final class ClusterConfiguration implements Nodes {
   @Override
   public List<NodeAddress> nodes() {
     return known().all();
+  }
+
+  /** The ids of {@link #nodes}, without this node's. */
+  public Set<String> peerIds() {
+    return known().peerIds();
+  }
+
+  Electorate electorate() {
+    return known().electorate();
   }
 
   public PeerAddresses addresses() {
@@ -169,14 +197,14 @@ public final class ClusterConfiguration implements Nodes {
     Known now = known();
     String self = RaftIds.node(server.getId().toString());
     long index = now.members().index();
-    boolean settled =
+    boolean isSettled =
         index >= 0
             && index <= division.getRaftLog().getLastCommittedIndex()
             && now.configuration().getPreviousPeers().isEmpty();
     if (now.removed().contains(self)) {
-      return settled ? Seat.REMOVED : Seat.LEAVING;
+      return isSettled ? Seat.REMOVED : Seat.LEAVING;
     }
-    if (!settled) {
+    if (!isSettled) {
       return Seat.UNSETTLED;
     }
     Intent intent = now.intents().get(self);
@@ -228,13 +256,25 @@ public final class ClusterConfiguration implements Nodes {
     peers.forEach((id, peer) -> raftIds.put(id, peer.getId().toString()));
     Map<String, Intent> intents = new HashMap<>();
     withoutOwnPast(listeners).forEach(peer -> intents.put(node(peer), intent(peer)));
+    List<String> voterIds =
+        Stream.concat(voters.stream(), leaving.stream()).map(NodeAddress::id).toList();
+    Set<String> peerIds = new HashSet<>(peers.keySet());
+    peerIds.remove(RaftIds.node(server.getId().toString()));
     return new Known(
-        configuration, members, all, removed(configuration), peers, raftIds, Map.copyOf(intents));
+        configuration,
+        members,
+        all,
+        removed(configuration),
+        peers,
+        raftIds,
+        Map.copyOf(intents),
+        new Electorate(voterIds, members.index()),
+        Set.copyOf(peerIds));
   }
 
   private static Intent intent(RaftPeer learner) {
     return INTENTS.keySet().stream()
-        .filter(intent -> INTENTS.get(intent).equals(learner.getAdminAddress()))
+        .filter(intent -> Objects.equals(INTENTS.get(intent), learner.getAdminAddress()))
         .findAny()
         .orElse(Intent.STAYING);
   }
@@ -275,12 +315,42 @@ public final class ClusterConfiguration implements Nodes {
         || configuration.getLogEntryIndex() > division.getRaftLog().getLastCommittedIndex();
   }
 
+  /** Ratis builds several messages for each call, so an idle leader keeps the last result. */
+  Commits commits() {
+    Known now = known();
+    RaftLog log = division.getRaftLog();
+    long index = log.getLastCommittedIndex();
+    // A node that is being added is a follower before it is in the configuration.
+    boolean isIdleLeader =
+        division.getInfo().isLeader()
+            && log.getFlushIndex() == index
+            && TransportType.followers(division).size() == now.peerIds().size();
+    Settled last = settled;
+    if (isIdleLeader && last != null && last.known().equals(now) && last.index() == index) {
+      return last.commits();
+    }
+    Map<String, Long> byRaftId = new HashMap<>();
+    Map<String, Long> byPeer = new HashMap<>();
+    String self = RaftIds.node(server.getId().toString());
+    for (CommitInfoProto info : division.getCommitInfos()) {
+      String raftId = info.getServer().getId().toStringUtf8();
+      byRaftId.put(raftId, info.getCommitIndex());
+      node(raftId)
+          .filter(id -> !id.equals(self))
+          .ifPresent(id -> byPeer.put(id, info.getCommitIndex()));
+    }
+    Commits commits = new Commits(Map.copyOf(byRaftId), Map.copyOf(byPeer));
+    if (isIdleLeader
+        && byPeer.keySet().equals(now.peerIds())
+        && byRaftId.values().stream().allMatch(commit -> commit == index)) {
+      settled = new Settled(now, index, commits);
+    }
+    return commits;
+  }
+
   /** The leader's view of the other nodes' progress; empty if this node is not the leader. */
   public Progress progress() {
-    Map<String, Long> commits = new HashMap<>();
-    for (CommitInfoProto info : division.getCommitInfos()) {
-      commits.put(info.getServer().getId().toStringUtf8(), info.getCommitIndex());
-    }
+    Map<String, Long> commits = commits().byRaftId();
     Map<String, Long> silent = new HashMap<>();
     for (ServerRpcProto follower :
         division.getInfo().getRoleInfoProto().getLeaderInfo().getFollowerInfoList()) {

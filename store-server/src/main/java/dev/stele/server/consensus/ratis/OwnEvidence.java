@@ -7,6 +7,7 @@ import dev.stele.server.lifecycle.Evidence.Own;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -89,9 +90,18 @@ public final class OwnEvidence {
     return campaigns || evidence.mayCampaign(own());
   }
 
-  /** The peer that remembers may be gone after a restart. One thread; blocks on the disk. */
-  public void save() {
-    LogPosition lacked = evidence.lacked(own()).orElse(LogPosition.NONE);
+  /**
+   * The peer that remembers may be gone after a restart. One thread; blocks on the disk.
+   *
+   * @return whether this node lacks entries that it has acknowledged
+   */
+  public boolean save() {
+    Optional<LogPosition> lacked = evidence.lacked(own());
+    save(lacked.orElse(LogPosition.NONE));
+    return lacked.isPresent();
+  }
+
+  private void save(LogPosition lacked) {
     if (lacked.equals(saved)) {
       return;
     }

@@ -30,7 +30,6 @@ import dev.stele.server.port.Health;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.LogPosition;
-import dev.stele.server.port.Membership.Members;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
@@ -45,7 +44,6 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
@@ -53,10 +51,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
-import java.util.stream.Stream;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftGroup;
@@ -81,6 +77,7 @@ public final class RatisNode {
   private final ConsensusSettings settings;
   private final RaftGroupId groupId;
   private final RaftPeerId self;
+  private final String memberId;
   private final LogActivity activity = new LogActivity();
   private final AppendedEntries appended = new AppendedEntries();
   private final HealthRule health = new HealthRule();
@@ -142,7 +139,8 @@ public final class RatisNode {
     this.onLeadership = onLeadership;
     this.groupId = RaftGroupId.valueOf(UUID.fromString(RaftDirectory.of(settings)));
     this.self = RaftPeerId.valueOf(identity.raftId());
-    RatisMetrics.bind(memberId(), meters, activity);
+    this.memberId = RaftGroupMemberId.valueOf(self, groupId).toString();
+    RatisMetrics.bind(memberId, meters, activity);
     VoteSync votes = new VoteSync(hooks.disk(), faults);
     this.holds = new CopyHolds(ticker);
     this.gate = new WinnerGate(this::division, meters);
@@ -269,27 +267,20 @@ public final class RatisNode {
   }
 
   private Evidence.Own sample() {
-    Members members = cluster.members();
-    List<String> voters =
-        Stream.concat(members.voters().stream(), members.leaving().stream())
-            .map(NodeAddress::id)
-            .toList();
+    ClusterConfiguration.Electorate electorate = cluster.electorate();
+    LogPositions positions = positions();
     return new Evidence.Own(
         settings.selfId(),
-        voters,
-        members.index(),
+        electorate.voters(),
+        electorate.index(),
         isLeader(),
-        positions().last(),
-        positions()::termAt);
+        positions.last(),
+        positions::termAt);
   }
 
   private void notifyRole() {
     onLeadership.run();
     status.leadershipChanged();
-  }
-
-  private String memberId() {
-    return RaftGroupMemberId.valueOf(self, groupId).toString();
   }
 
   private boolean isLeader() {
@@ -529,7 +520,7 @@ public final class RatisNode {
       return;
     }
     gate.maintain();
-    logWorker.run(memberId());
+    logWorker.run(memberId);
     denied.refresh();
     status.sampleContact();
     if (status.leaderReady()) {
@@ -586,16 +577,7 @@ public final class RatisNode {
 
   /** Commit index of each other member, as far as this node knows it; -1 when it does not. */
   public Map<String, Long> peerCommits() {
-    Map<String, Long> commits = new TreeMap<>();
-    if (started && !closing) {
-      for (CommitInfoProto info : division.getCommitInfos()) {
-        cluster
-            .node(info.getServer().getId().toStringUtf8())
-            .filter(id -> !id.equals(settings.selfId()))
-            .ifPresent(id -> commits.put(id, info.getCommitIndex()));
-      }
-    }
-    return commits;
+    return started && !closing ? cluster.commits().byPeer() : Map.of();
   }
 
   /**
@@ -608,7 +590,7 @@ public final class RatisNode {
     resignation.close();
     TransportType.retire(server);
     new RatisShutdown(server, division).run();
-    RatisMetrics.unbind(memberId(), activity);
+    RatisMetrics.unbind(memberId, activity);
     entries.failInFlight();
   }
 

@@ -32,7 +32,7 @@ final class OwnEvidenceTest {
     evidence.update(known -> known.followed(false, 6));
     assertThat(evidence.isReverted()).isTrue();
 
-    evidence.save();
+    assertThat(evidence.save()).isTrue();
     OwnEvidence restarted = start();
     assertThat(restarted.isReverted()).isTrue();
     last = 6;

@@ -392,10 +392,13 @@ final class RaftTransport implements RaftServerRpc {
 
   /** All nodes to which a leader sends its log; empty at any other node. Takes no lock. */
   List<FollowerInfo> followers() {
-    return appenders.values().stream()
-        .filter(LogAppender::isRunning)
-        .map(LogAppender::getFollower)
-        .toList();
+    List<FollowerInfo> followers = new ArrayList<>(appenders.size());
+    for (LogAppender appender : appenders.values()) {
+      if (appender.isRunning()) {
+        followers.add(appender.getFollower());
+      }
+    }
+    return followers;
   }
 
   /** Where a peer listens. */
