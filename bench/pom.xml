@@ -15,7 +15,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.bench</automatic.module.name>
-    <nullaway.exempt>bench|bench.(compare|growth|json|large|load|shapes|system)</nullaway.exempt>
+    <nullaway.exempt>bench|bench.(compare|large|load|shapes|system)</nullaway.exempt>
     <!-- Only for who works on Stele. -->
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>

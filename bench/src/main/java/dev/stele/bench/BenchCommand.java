@@ -3,8 +3,7 @@ package dev.stele.bench;
 
 import dev.stele.bench.agents.BenchAgentsCommand;
 import dev.stele.bench.compare.BenchCompareCommand;
-import dev.stele.bench.growth.BenchGrowthCommand;
-import dev.stele.bench.json.BenchJsonCommand;
+import dev.stele.bench.features.BenchFeaturesCommand;
 import dev.stele.bench.large.BenchLargeCommand;
 import dev.stele.bench.load.BenchGetCommand;
 import dev.stele.bench.load.BenchLeaseCommand;
@@ -32,10 +31,9 @@ import picocli.CommandLine.Command;
       BenchWatchCommand.class,
       BenchLeaseCommand.class,
       BenchMemberCommand.class,
-      BenchJsonCommand.class,
+      BenchFeaturesCommand.class,
       BenchAgentsCommand.class,
       BenchCompareCommand.class,
-      BenchGrowthCommand.class,
       BenchLargeCommand.class,
       BenchLocksCommand.class,
       BenchShapesCommand.class

@@ -56,16 +56,15 @@ public final class SteleCluster extends ProcessCluster {
   }
 
   /**
-   * Starts a cluster on empty data, and waits until it serves.
+   * Starts a cluster with the JSON API on empty data, and waits until it serves.
    *
    * @param launcher the script that starts servers; absolute
    * @param environment this process's variables
    * @throws IOException when it does not start; nothing is left running then
    */
-  public static Cluster start(
-      Path launcher, Map<String, String> environment, DevPlan plan, Security security)
+  public static Cluster startWithJson(Path launcher, Map<String, String> environment, DevPlan plan)
       throws IOException {
-    return start(launcher, environment, plan, security, DelayedLinks.none());
+    return start(launcher, environment, plan, Security.NONE, DelayedLinks.none(), true);
   }
 
   static Cluster start(
@@ -73,7 +72,8 @@ public final class SteleCluster extends ProcessCluster {
       Map<String, String> environment,
       DevPlan plan,
       Security security,
-      DelayedLinks links)
+      DelayedLinks links,
+      boolean json)
       throws IOException {
     plan.saveNodes();
     List<Launch> launches = new ArrayList<>();
@@ -86,6 +86,9 @@ public final class SteleCluster extends ProcessCluster {
       variables.merge("STELE_JAVA_OPTS", GC_LOG, (given, log) -> log + " " + given);
       variables.put("STELE_NO_BUILD", "1");
       variables.put("STELE_ETCD_LISTEN", node.etcd());
+      if (json) {
+        variables.put("STELE_WEB_LISTEN", node.web());
+      }
       if (links.delays()) {
         variables.put("STELE_CLUSTER_NODES", members(plan, links));
       }

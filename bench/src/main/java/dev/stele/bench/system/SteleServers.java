@@ -89,7 +89,7 @@ public final class SteleServers implements Servers {
     String version = ProcessCluster.version(launcher);
     DevPlan plan =
         DevPlan.create(directory, nodes, basePort, security.requiresTls()).withRelays(relays);
-    Cluster cluster = SteleCluster.start(launcher, environment, plan, security, links);
+    Cluster cluster = SteleCluster.start(launcher, environment, plan, security, links, false);
     long pid = cluster.pids().get(0);
     Installation.Jvm jvm = installation.inspect(pid, environment);
     List<String> arguments =

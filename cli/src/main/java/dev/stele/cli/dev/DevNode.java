@@ -47,7 +47,7 @@ public record DevNode(String id, int port, Path directory) {
   }
 
   /** Its JSON listener, if that is on. */
-  String web() {
+  public String web() {
     return HOST + webPort();
   }
 
