@@ -333,4 +333,12 @@ final class ReplicaTest {
       assertThat(replica.status().trouble()).contains("the client is closed");
     }
   }
+
+  @Test
+  void theFirstListStartsWithoutJitter() {
+    cluster.time.random = 0.999;
+    try (Replica _ = draft().start()) {
+      assertThat(creates()).isEqualTo(1);
+    }
+  }
 }

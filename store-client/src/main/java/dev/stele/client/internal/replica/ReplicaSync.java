@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * at a time.
  *
  * <p>A thousand replicas may do this at once. So anything that costs the store more than a watch
- * from a recent revision is delayed with random jitter.
+ * from a recent revision is delayed with random jitter, except the first attempt of a start.
  */
 final class ReplicaSync {
   /** If the disk copy is no older than this, the replica does not look for a published snapshot. */
@@ -56,7 +56,7 @@ final class ReplicaSync {
   /** The jitter window before a full list, for replicas that already have facts to serve. */
   static final long LIST_SPREAD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** The jitter window before a full list, for replicas that have no state yet. */
+  /** The jitter window before a repeated list, for replicas that have no state yet. */
   static final long EMPTY_SPREAD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** After failures the jitter window doubles up to this. */
@@ -278,12 +278,14 @@ final class ReplicaSync {
       return failed <= 1 ? 0 : Math.min(LIST_SPREAD_NANOS, doubledNanos);
     }
     long spreadNanos = FOLLOW_SPREAD_NANOS;
+    // A program waits for its first state, and the starts of its processes are already spread.
+    long emptyNanos = waits == 1 ? 0 : EMPTY_SPREAD_NANOS;
     DefaultReplicaView served = context.publisher().served();
     if (startup.isWaiting() && (served == null || served.source() == ReplicaSource.DISK_COPY)) {
       // The program is waiting, and this costs the store no more than a start without the file.
-      spreadNanos = EMPTY_SPREAD_NANOS;
+      spreadNanos = emptyNanos;
     } else if (base == null) {
-      spreadNanos = served == null ? EMPTY_SPREAD_NANOS : LIST_SPREAD_NANOS;
+      spreadNanos = served == null ? emptyNanos : LIST_SPREAD_NANOS;
     }
     return failed <= 1
         ? spreadNanos
