@@ -689,4 +689,25 @@ final class LifeTest {
     assertThat(reasons(controller.status().failing())).singleElement().asString().contains(reason);
     assertThat(cloud.values()).containsExactly("kept");
   }
+
+  @Test
+  void aFewChildrenShareTheTransactionsOfTheRecord() {
+    apps()
+        .children(JOB)
+        .start(pass -> {
+          pass.setChildren(JOB, Map.of("0", "1", "1", "1"));
+          return Next.done();
+        });
+    write("app/web", "1");
+    assertThat(store.now().get("job/web/1").getModRevision())
+        .isEqualTo(store.now().get("control/children/web/job").getModRevision());
+
+    long before = store.revision();
+    write("app/web", null);
+    assertThat(keys("job/")).isEmpty();
+    assertThat(keys("control/")).isEmpty();
+    assertThat(store.revision() - before)
+        .as("the delete, and one commit for each phase of the cleanup")
+        .isEqualTo(4);
+  }
 }

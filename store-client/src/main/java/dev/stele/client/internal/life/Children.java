@@ -136,7 +136,9 @@ public final class Children {
     SortedMap<String, Fact<byte[]>> stored = stored();
     if (!puts.isEmpty() || !stored.isEmpty() || isMarked()) {
       life.record().mark(kind);
-      life.saveWith(List.of(Write.put(marker, markerOf(spec.controller()))));
+      life.saveWith(
+          List.of(Write.put(marker, markerOf(spec.controller()))),
+          stored.isEmpty() ? List.copyOf(puts.values()) : List.of());
     }
     // A write that arrived after the owner's cleanup would leave an orphan.
     List<Compare> alive = life.conditions();
@@ -152,9 +154,12 @@ public final class Children {
 
   /** Deletes the children of a deleted owner, unless they are retained. */
   void deleteAll() throws InterruptedException {
-    if (isMarked() && !spec.retained().contains(kind)) {
-      writes.commitInBatches(deletes(stored()), List.of(writes.unchanged(life.key().record())));
-    }
+    writes.commitInBatches(lastDeletes(), List.of(writes.unchanged(life.key().record())));
+  }
+
+  /** The writes of {@link #deleteAll}. */
+  List<Write> lastDeletes() {
+    return isMarked() && !spec.retained().contains(kind) ? deletes(stored()) : List.of();
   }
 
   /** The records of the deleted children, whose own cleanups have not finished. */

@@ -137,7 +137,8 @@ final class Cleanup {
         life.record().setPhase(Phase.RELEASING);
         life.record().setWaits(hasChildren ? CHILDREN : "the deletion of its resources");
         resources.dropAll();
-        life.save();
+        life.saveWith(
+            List.of(), children().stream().flatMap(kind -> kind.lastDeletes().stream()).toList());
       }
     }
     for (Children kind : children()) {

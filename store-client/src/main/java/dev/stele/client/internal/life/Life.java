@@ -6,6 +6,7 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.PageOptions;
+import dev.stele.client.error.RefusedException;
 import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.controller.ControlKind;
 import dev.stele.client.internal.life.LifeRecord.Entry;
@@ -468,9 +469,14 @@ final class Life {
 
   /** Writes the record, unless it is unchanged. */
   void save() throws InterruptedException {
+    save(List.of());
+  }
+
+  private void save(List<Write> riders) throws InterruptedException {
     extra.removeIf(writes::isRedundant);
     if (isChanged() || !extra.isEmpty()) {
-      List<Write> all = new ArrayList<>(extra);
+      List<Write> all = new ArrayList<>(riders);
+      all.addAll(extra);
       all.add(Write.put(key.record(), record().bytes(context.token())));
       List<Compare> conditions = new ArrayList<>(stored == null ? noFormerSelf() : List.of());
       if (isLive()) {
@@ -486,7 +492,22 @@ final class Life {
 
   /** The same, in one transaction with other writes. */
   void saveWith(List<Write> others) throws InterruptedException {
+    saveWith(others, List.of());
+  }
+
+  /**
+   * The same before the caller makes the writes {@code next}. If those are few, they share the
+   * transaction, and so become redundant.
+   */
+  void saveWith(List<Write> others, List<Write> next) throws InterruptedException {
     extra.addAll(others);
+    if (!next.isEmpty() && PassWrites.areFew(next)) {
+      try {
+        save(next);
+      } catch (RefusedException _) {
+        // The record must not depend on them. The caller's own attempt reports the cause.
+      }
+    }
     save();
   }
 

@@ -49,6 +49,11 @@ final class PassWrites {
 
   private static final int BATCHES_IN_FLIGHT = 8;
 
+  /** What fits into one transaction beside the largest record and its conditions. */
+  private static final int FEW_WRITES = 64;
+
+  private static final int FEW_BYTES = 64 * 1024;
+
   private final InformerView view;
   private final LifeContext context;
 
@@ -200,6 +205,11 @@ final class PassWrites {
     if (!needed.isEmpty()) {
       finish(start(needed, conditions));
     }
+  }
+
+  /** Whether these writes can share the transaction of a record. */
+  static boolean areFew(List<Write> writes) {
+    return writes.size() <= FEW_WRITES && writes.stream().mapToInt(Write::bytes).sum() <= FEW_BYTES;
   }
 
   /** Makes the writes in concurrent transactions. After a failure, some have taken effect. */
