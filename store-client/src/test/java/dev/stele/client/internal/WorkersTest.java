@@ -8,6 +8,7 @@ import com.google.protobuf.Message;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.proto.v1.AcquireLeaseRequest;
+import dev.stele.proto.v1.NextClaimRequest;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.ReleaseClaimRequest;
 import java.time.Duration;
@@ -114,6 +115,28 @@ final class WorkersTest {
       assertThat(said.getKey().toStringUtf8()).isEqualTo("control/failed/p/1");
       assertThat(said.getBody().toStringUtf8()).contains("no  picture ");
       assertThat(received(ReleaseClaimRequest.class).get(0).getRetire()).isTrue();
+    }
+  }
+
+  @Test
+  void idleWorkersRequestItemsConcurrently() {
+    List<Runnable> jobs = new ArrayList<>();
+    try (Workers workers = draft().executor(jobs::add).concurrency(4).start(_ -> {})) {
+      assertThat(cluster.a.calls(NextClaimRequest.class)).isEqualTo(4);
+      for (int job = 0; job < 3; job++) {
+        // The release succeeds at once, and the next request takes a second.
+        cluster.a.delays(cluster.time, 1, null).delays(cluster.time, 1_000, null);
+        jobs.removeFirst().run();
+        cluster.time.advance(Duration.ofMillis(1));
+      }
+      assertThat(cluster.a.calls(NextClaimRequest.class)).isEqualTo(7);
+
+      nothingIsLeft();
+      cluster.time.advance(Duration.ofSeconds(1));
+      assertThat(workers.running()).isEqualTo(4);
+      while (!jobs.isEmpty()) {
+        jobs.removeFirst().run();
+      }
     }
   }
 }

@@ -221,7 +221,9 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     /** The item that is being released to make room. */
     private @Nullable PoolItem leaving;
 
-    private boolean asking;
+    /** The requests for an item that are in flight. Each reserves a slot. */
+    private int asking;
+
     private boolean exhausted;
     private boolean ending;
 
@@ -270,12 +272,22 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
 
     private synchronized boolean mayAsk() {
       return !ending
-          && !asking
+          && (asking == 0 || mayAskConcurrently())
           && !exhausted
           && alone == null
           && rejected.isEmpty()
           && parked.size() < MAX_PARKED
           && !(probing && streak.isSuspect());
+    }
+
+    /** While anything fails or is limited, each answer decides what to request next. */
+    private boolean mayAskConcurrently() {
+      return items.size() + asking < setting.concurrency()
+          && parked.isEmpty()
+          && released.isEmpty()
+          && limit == null
+          && !unsure
+          && !streak.isSuspect();
     }
 
     /** Leaves the failing items to other processes if this one is suspect. */
@@ -296,7 +308,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
     private synchronized @Nullable PoolItem nextDue() {
       PoolItem item = nextAlone();
       if (alone == null && !isFull()) {
-        boolean newFirst = retriesYield() && (asking || mayAsk());
+        boolean newFirst = retriesYield() && (asking > 0 || mayAsk());
         item = due.stream().filter(it -> it.attempt() == 1).findFirst().orElse(null);
         item = item != null || newFirst || due.isEmpty() ? item : due.getFirst();
       }
@@ -322,7 +334,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         late = false;
         startTurn(alone);
       }
-      if (!due.contains(alone) || isFull() || asking || (items.size() > 1 && !late)) {
+      if (!due.contains(alone) || isFull() || asking > 0 || (items.size() > 1 && !late)) {
         return null;
       }
       startTurn(alone);
@@ -373,7 +385,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
         if (!mayAsk() || isFull()) {
           return;
         }
-        asking = true;
+        asking++;
         // Until the answer, or a change, says otherwise.
         exhausted = true;
         probe = !probing && streak.isSuspect();
@@ -430,7 +442,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       boolean late;
       synchronized (this) {
         // Atomically, so that no other thread sees a free slot in between.
-        asking = false;
+        asking--;
         late = ending;
         if (item != null && !late) {
           if (isFull()) {
@@ -471,7 +483,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       List<Fact<Claim>> owned = ownedInCache();
       Set<FactKey<Claim>> known = new HashSet<>();
       synchronized (this) {
-        if (asking) {
+        if (asking > 0) {
           // One of them may belong to the request in flight.
           return;
         }
@@ -608,7 +620,7 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
       List<String> waits = new ArrayList<>();
       if (!ending && !isFull()) {
         String why = limit;
-        if (asking) {
+        if (asking > 0) {
           waits.add("the store to hand out an item");
         } else if (alone != null) {
           waits.add("item " + alone.item() + " to run alone, because it may crash the process");

@@ -59,6 +59,10 @@ final class ReleasedItems {
     return due().isPresent();
   }
 
+  synchronized boolean isEmpty() {
+    return released.isEmpty();
+  }
+
   /** Remembers an item that this process is about to release. */
   synchronized void add(PoolItem item) {
     released.put(item.item(), item.failures());
