@@ -8,6 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageOrBuilder;
 import com.google.protobuf.UnsafeByteOperations;
+import dev.stele.proto.v1.Fact;
 import dev.stele.server.api.grpc.parse.BodyTypes;
 import dev.stele.server.api.json.Scalars.BadValue;
 import dev.stele.server.api.text.Values;
@@ -41,6 +42,9 @@ final class JsonBodies {
   }
 
   static String keyOf(MessageOrBuilder message) {
+    if (message instanceof Fact fact) {
+      return fact.getKey().toStringUtf8();
+    }
     FieldDescriptor key = message.getDescriptorForType().findFieldByName("key");
     return ((ByteString) message.getField(key)).toStringUtf8();
   }
@@ -151,12 +155,17 @@ final class JsonBodies {
 
   /** The document on one line; empty if {@code body} is not JSON, or would be read as base64. */
   static Optional<String> asDocument(ByteString body) {
-    Optional<CharBuffer> text = asJson(body);
-    if (text.isEmpty() || wrapped(text.get()).isPresent()) {
+    CharBuffer json = asJson(body).orElse(null);
+    if (json == null) {
+      return Optional.empty();
+    }
+    String text = json.toString();
+    // Few documents need the second parser. An escape could hide the name.
+    if ((text.contains(BASE64) || text.contains("\\u")) && wrapped(json).isPresent()) {
       return Optional.empty();
     }
     // Valid JSON has line breaks only between its tokens.
-    return Optional.of(text.get().toString().trim().replace('\n', ' ').replace('\r', ' '));
+    return Optional.of(text.trim().replace('\n', ' ').replace('\r', ' '));
   }
 
   /** The text of {@code body}; empty unless it is one JSON value. */

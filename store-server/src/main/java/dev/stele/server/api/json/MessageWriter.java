@@ -2,6 +2,7 @@
 package dev.stele.server.api.json;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
@@ -20,17 +21,38 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.exc.JacksonIOException;
+import tools.jackson.core.io.SerializedString;
 
 /**
  * Writes a message as one line of JSON, by its descriptor. Zeros and empty lists are written too,
  * so callers need not know the defaults; only a field that can be unset is ever missing.
  */
 public final class MessageWriter {
+  private static final Map<Descriptor, List<Field>> FIELDS = new ConcurrentHashMap<>();
+
   private final Predicate<String> hasRawBodies;
+
+  /** What a descriptor takes too long to tell for each fact of a list. */
+  private record Field(
+      FieldDescriptor descriptor, SerializedString name, boolean optional, JsonForm form) {
+    Field(FieldDescriptor field) {
+      this(
+          field,
+          new SerializedString(field.getJsonName()),
+          field.hasPresence(),
+          Scalars.form(field));
+    }
+
+    static List<Field> of(Descriptor type) {
+      return FIELDS.computeIfAbsent(type, _ -> type.getFields().stream().map(Field::new).toList());
+    }
+  }
 
   /**
    * @param hasRawBodies whether a kind's body type is BYTES. Its bodies must not look like JSON
@@ -73,18 +95,18 @@ public final class MessageWriter {
             || (message instanceof FindResponse found && found.getKeysOnly())
             || (message instanceof OperationResult.List step && step.getKeysOnly());
     out.writeStartObject();
-    for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
-      if (field.hasPresence() && !message.hasField(field)) {
+    for (Field field : Field.of(message.getDescriptorForType())) {
+      if (field.optional() && !message.hasField(field.descriptor())) {
         continue;
       }
-      Object value = message.getField(field);
-      if (value instanceof ByteString body && Scalars.form(field) == JsonForm.JSON_FORM_BODY) {
+      Object value = message.getField(field.descriptor());
+      if (value instanceof ByteString body && field.form() == JsonForm.JSON_FORM_BODY) {
         if (!lacksBody(message, keysOnly)) {
-          out.writeName(field.getJsonName());
+          out.writeName(field.name());
           body(JsonBodies.kindOf(message), body, out);
         }
       } else {
-        out.writeName(field.getJsonName());
+        out.writeName(field.name());
         field(field, value, listsKeys, out);
       }
     }
@@ -108,17 +130,17 @@ public final class MessageWriter {
         && (keysOnly || fact.getVersion() == 0);
   }
 
-  private void field(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out) {
-    if (field.isMapField()) {
-      FieldDescriptor key = field.getMessageType().findFieldByName("key");
-      FieldDescriptor mapped = field.getMessageType().findFieldByName("value");
+  private void field(Field field, Object value, boolean keysOnly, JsonGenerator out) {
+    if (field.descriptor().isMapField()) {
+      FieldDescriptor key = field.descriptor().getMessageType().findFieldByName("key");
+      FieldDescriptor mapped = field.descriptor().getMessageType().findFieldByName("value");
       out.writeStartObject();
       for (Object entry : (List<?>) value) {
         out.writeName((String) ((Message) entry).getField(key));
-        value(mapped, ((Message) entry).getField(mapped), keysOnly, out);
+        value(new Field(mapped), ((Message) entry).getField(mapped), keysOnly, out);
       }
       out.writeEndObject();
-    } else if (field.isRepeated()) {
+    } else if (field.descriptor().isRepeated()) {
       out.writeStartArray();
       for (Object element : (List<?>) value) {
         value(field, element, keysOnly, out);
@@ -129,8 +151,8 @@ public final class MessageWriter {
     }
   }
 
-  private void value(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out) {
-    switch (field.getType()) {
+  private void value(Field field, Object value, boolean keysOnly, JsonGenerator out) {
+    switch (field.descriptor().getType()) {
       case MESSAGE -> message((Message) value, keysOnly, out);
       case STRING -> out.writeString((String) value);
       case BYTES -> bytes(field, (ByteString) value, out);
@@ -138,11 +160,19 @@ public final class MessageWriter {
       case ENUM -> constant((EnumValueDescriptor) value, out);
       case INT32 -> out.writeNumber((Integer) value);
       case UINT32 -> out.writeNumber(Integer.toUnsignedLong((Integer) value));
-      case UINT64 -> out.writeNumber(Long.toUnsignedString((Long) value));
+      case UINT64 -> unsigned((Long) value, out);
       // Hashes, which use all of their bits. JavaScript would round them as numbers.
       case FIXED32 -> out.writeString(HexFormat.of().toHexDigits((Integer) value));
       case FIXED64 -> out.writeString(HexFormat.of().toHexDigits((Long) value));
-      default -> throw new UnsupportedOperationException("no JSON form for " + field);
+      default -> throw new UnsupportedOperationException("no JSON form for " + field.descriptor());
+    }
+  }
+
+  private static void unsigned(long number, JsonGenerator out) {
+    if (number >= 0) {
+      out.writeNumber(number);
+    } else {
+      out.writeNumber(Long.toUnsignedString(number));
     }
   }
 
@@ -154,8 +184,8 @@ public final class MessageWriter {
     }
   }
 
-  private static void bytes(FieldDescriptor field, ByteString bytes, JsonGenerator out) {
-    if (Scalars.form(field) == JsonForm.JSON_FORM_TEXT) {
+  private static void bytes(Field field, ByteString bytes, JsonGenerator out) {
+    if (field.form() == JsonForm.JSON_FORM_TEXT) {
       utf8(bytes, out);
     } else {
       out.writeBinary(bytes.toByteArray());

@@ -6,17 +6,23 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import com.sun.management.ThreadMXBean;
 import dev.stele.proto.v1.DesiredState;
 import dev.stele.proto.v1.Fact;
 import dev.stele.proto.v1.ListMembersRequest;
 import dev.stele.proto.v1.ListRequest;
+import dev.stele.proto.v1.ListResponse;
 import dev.stele.proto.v1.NodeHash;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.TxnRequest;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -233,5 +239,28 @@ final class JsonCodecTest {
                     failure(() -> QueryReader.read(ListRequest.getDefaultInstance(), query))
                         .field())
                 .isEqualTo(field));
+  }
+
+  @Test
+  void aDocumentThatEscapesTheNameBase64IsWrapped() {
+    ByteString body = ByteString.copyFromUtf8("{\"\\u0062ase64\":\"\"}");
+    assertThat(JsonBodies.asDocument(body)).isEmpty();
+  }
+
+  @Test
+  void aListAllocatesLittleForEachFact() throws IOException {
+    Fact fact =
+        Fact.newBuilder()
+            .setKey(ByteString.copyFromUtf8("doc/a"))
+            .setBody(ByteString.copyFromUtf8("{\"a\":1}"))
+            .setVersion(1)
+            .build();
+    ListResponse list =
+        ListResponse.newBuilder().addAllFacts(Collections.nCopies(1_000, fact)).build();
+    var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    WRITER.writeLine(list, OutputStream.nullOutputStream());
+    long before = threads.getCurrentThreadAllocatedBytes();
+    WRITER.writeLine(list, OutputStream.nullOutputStream());
+    assertThat((threads.getCurrentThreadAllocatedBytes() - before) / 1_000).isLessThan(2_000);
   }
 }
