@@ -38,7 +38,7 @@ import tools.jackson.databind.node.ObjectNode;
             + " size. A ratio is the job's time divided by that of the plain puts, gets and lists"
             + " that the job needs. Growth is the time per item of the large job, divided by that of"
             + " the small job. Exits with code 1 if a job fails, a ratio exceeds 3, or growth exceeds"
-            + " 2. Takes about three minutes, plus a Maven build of the Spring Boot starter.",
+            + " 2. Takes about four minutes, plus a Maven build of the Spring Boot starter.",
     footer = {"  stele bench features", "  stele bench features --only 'java: controller,etcd'"})
 public final class BenchFeaturesCommand extends OutputCommand {
   private static final int NODES = 3;

@@ -61,7 +61,11 @@ final class CliJobs {
             t -> {
               each(t.n, 64, i -> t.store.facts().put(t.key(0), Item.of(i)).join());
               time(t.list(t.n), "history", t.prefix + 0);
-            }),
+            }));
+  }
+
+  List<Job> copies() {
+    return List.of(
         job(
             "diff",
             200,

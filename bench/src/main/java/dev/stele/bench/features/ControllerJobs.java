@@ -71,7 +71,11 @@ record ControllerJobs(StoreClient store) {
                     t.puts(1).batches(t.n),
                     1,
                     controller(t).children(OWNED),
-                    pass -> pass.setChildren(OWNED, children(t.n)))),
+                    pass -> pass.setChildren(OWNED, children(t.n)))));
+  }
+
+  List<Job> lives() {
+    return List.of(
         new Job("cleanup of children", 200, t -> cleanUp(t.puts(1).batches(t.n), 1, t.n)),
         new Job(
             "cleanup of keys", 50, t -> cleanUp(t.puts(1).transactions(t.n, 3, WORKERS), t.n, 3)),

@@ -119,7 +119,11 @@ record EtcdJobs(ManagedChannel channel) implements Plain {
                                         .setSortTarget(RangeRequest.SortTarget.MOD)
                                         .setSortOrder(RangeRequest.SortOrder.DESCEND)
                                         .build())
-                                .getKvsCount()))),
+                                .getKvsCount()))));
+  }
+
+  List<Job> changes() {
+    return List.of(
         new Job(
             "delete a prefix",
             500,

@@ -38,17 +38,33 @@ final class FeaturesRun implements AutoCloseable {
     var json = new JsonJobs(URI.create("http://" + stage.leader.web()));
     var etcd = new EtcdJobs(channel);
     var cli = new CliJobs(stage);
-    add("Java", java, List.of(java.writes(), java.reads(), java.watches(), java.caches()));
     add(
         "Java",
         java,
-        List.of(leases.locks(), leases.members(), controllers.controllers(), controllers.others()));
+        List.of(
+            java.writes(),
+            java.reads(),
+            java.watches(),
+            java.informers(),
+            java.replicas(),
+            java.configurations()));
+    add(
+        "Java",
+        java,
+        List.of(
+            leases.locks(),
+            leases.queues(),
+            leases.members(),
+            leases.claims(),
+            controllers.controllers(),
+            controllers.lives(),
+            controllers.others()));
     add("JSON", java, List.of(plainCalls(json)));
-    add("JSON", json, List.of(json.facts(), json.leases()));
+    add("JSON", json, List.of(json.facts(), json.changes(), json.leases()));
     add("etcd", java, List.of(plainCalls(etcd)));
-    add("etcd", etcd, List.of(etcd.keys(), etcd.leases()));
+    add("etcd", etcd, List.of(etcd.keys(), etcd.changes(), etcd.leases()));
     add("Spring", java, List.of(spring.jobs()));
-    add("CLI", java, List.of(cli.facts(), cli.leases()));
+    add("CLI", java, List.of(cli.facts(), cli.copies(), cli.leases()));
   }
 
   private void add(String face, Plain plain, List<List<Job>> jobs) {

@@ -272,7 +272,7 @@ record JavaJobs(StoreClient store) implements Plain {
     return seen;
   }
 
-  List<Job> caches() {
+  List<Job> informers() {
     Index<Item> byHost = Index.of(Item.KIND, item -> List.of(item.body().host()));
     return List.of(
         new Job(
@@ -296,7 +296,11 @@ record JavaJobs(StoreClient store) implements Plain {
                         t.n / 10,
                         informer.atLeast(store.lastRevision()).join().by(byHost, "h0").size());
                   });
-            }),
+            }));
+  }
+
+  List<Job> replicas() {
+    return List.of(
         new Job(
             "replica loads",
             1000,
@@ -323,7 +327,11 @@ record JavaJobs(StoreClient store) implements Plain {
                       view = replica.awaitChange(view, PATIENCE).orElseThrow();
                     }
                   });
-            }),
+            }));
+  }
+
+  List<Job> configurations() {
+    return List.of(
         new Job(
             "live configurations load",
             20,

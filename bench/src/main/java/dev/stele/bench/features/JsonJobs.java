@@ -104,7 +104,11 @@ record JsonJobs(URI node) implements Plain {
                     .time(() ->
                         expect(
                             t.n / 10,
-                            pages("facts/find?where=host=h0&prefix=" + t.stored(t.n), "facts")))),
+                            pages("facts/find?where=host=h0&prefix=" + t.stored(t.n), "facts")))));
+  }
+
+  List<Job> changes() {
+    return List.of(
         new Job(
             "browse",
             200,

@@ -41,7 +41,11 @@ record LeaseJobs(StoreClient store) {
         new Job(
             "lock with waiters",
             10,
-            t -> t.puts(2 * t.n).time(t.n, _ -> store.lock(t.id).hold().close())),
+            t -> t.puts(2 * t.n).time(t.n, _ -> store.lock(t.id).hold().close())));
+  }
+
+  List<Job> queues() {
+    return List.of(
         new Job(
             "write lock with waiters",
             10,
@@ -138,7 +142,11 @@ record LeaseJobs(StoreClient store) {
                     register(t);
                     complete.acquire();
                   });
-            }),
+            }));
+  }
+
+  List<Job> claims() {
+    return List.of(
         new Job(
             "claims are added",
             200,
