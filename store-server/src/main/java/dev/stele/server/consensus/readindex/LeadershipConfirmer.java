@@ -361,7 +361,9 @@ public final class LeadershipConfirmer {
    *       it has read its synced index. The follower acknowledges only if its term is still T after
    *       its sync, and only once T is durable, so that no earlier leader can overwrite i.
    *   <li>The announcement and the acknowledgement may come in either order. An announcement can
-   *       also carry the leader's commit index, to any follower, which needs no further proof.
+   *       also carry the leader's commit index, to any follower. The leader's term is still T after
+   *       it has read that index, so the index refers to the entries that the follower
+   *       acknowledged.
    *   <li>Take the first later leader that lacks i. It has no configuration after C, because those
    *       follow i. It has C, which is committed. So it needs a majority of C, which includes one
    *       of the two. That voter refuses a log that lacks i.

@@ -301,7 +301,7 @@ final class AppendPipeline {
   }
 
   /** Sends a commit notice or an announcement, and returns whether either was due. */
-  private boolean sendNotice(long now) {
+  boolean sendNotice(long now) {
     if (eager && now - eagerUntilNanos >= 0) {
       eager = false;
     }
@@ -336,7 +336,7 @@ final class AppendPipeline {
    * After a failure, the follower may have acknowledged nothing to which an announcement could
    * apply.
    */
-  private boolean announces() {
+  boolean announces() {
     return awaitsSyncs() && !probing;
   }
 

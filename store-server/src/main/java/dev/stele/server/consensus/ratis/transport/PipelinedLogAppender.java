@@ -584,6 +584,10 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
     @Override
     public void announce(long index) {
+      // After the index was read: a deposed leader's log can have a later leader's commit index.
+      if (getServer().getInfo().getCurrentTerm() != requests.term()) {
+        return;
+      }
       transport.announcements().sending(requests.term(), index);
       connection.tell(
           FrameKind.ANNOUNCE,

@@ -138,6 +138,12 @@ public enum RaftMutant {
   ANNOUNCEMENT_WITH_FIVE_VOTERS("Announcements", "voters.size() <= 2", "true", "durability", 1),
   READ_INDEX_IGNORES_ANNOUNCEMENTS(
       "LeadershipConfirmer", "raft.announcedIndex(term)", "-1", "stale read", 2),
+  DEPOSED_LEADER_ANNOUNCES_A_LATER_COMMIT(
+      "PipelinedLogAppender",
+      "getServer().getInfo().getCurrentTerm() != requests.term()",
+      "false",
+      "state machine safety",
+      907),
   ANNOUNCEMENT_USES_THE_COMMIT_FIELD(
       "AppendPipeline",
       "wire.announce(index);",

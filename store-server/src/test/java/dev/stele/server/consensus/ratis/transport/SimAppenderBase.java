@@ -11,10 +11,12 @@ import org.apache.ratis.server.leader.LogAppender;
 /** The simulated superclass of {@link PipelinedLogAppender}. Ticks replace its thread. */
 abstract class SimAppenderBase implements LogAppender {
   private static final int TICK_MILLIS = SimNode.TIMEOUT_MILLIS / 8;
+  private static final int STALLED_TICKS = 32;
 
   private final SimNode node;
   private final SimLeader leader;
   private final SimProgress follower;
+  private long tickedNanos;
 
   SimAppenderBase(RaftServer.Division node, LeaderState leader, FollowerInfo follower) {
     this.node = (SimNode) node;
@@ -37,16 +39,31 @@ abstract class SimAppenderBase implements LogAppender {
     Object conversation = SimLoader.create(field.getType(), this, connection);
     field.set(this, conversation);
     connection.watch((OutboundConnection.Watcher) conversation);
-    tick(work);
+    Field pipeline = field.getType().getDeclaredField("pipeline");
+    pipeline.setAccessible(true);
+    tick(work, (AppendPipeline) pipeline.get(conversation));
   }
 
-  private void tick(Method work) throws ReflectiveOperationException {
+  private void tick(Method work, AppendPipeline pipeline) throws ReflectiveOperationException {
     // In a later term every request fails, until the node stops leading.
     if (isRunning() && node.term == leader.term) {
+      tickedNanos = node.time.nanos();
       work.invoke(this);
       notifyLogAppender();
       leader.appenders.get(getFollowerId()).schedulePump();
-      node.after(TICK_MILLIS, () -> tick(work));
+      node.after(TICK_MILLIS, () -> tick(work, pipeline));
+    } else {
+      resumeStalledNotice(pipeline, STALLED_TICKS);
+    }
+  }
+
+  /** The event loop can stall after it has checked the role, and read the log in a later term. */
+  private void resumeStalledNotice(AppendPipeline pipeline, int ticks) {
+    if (node.term > leader.term && pipeline.announces()) {
+      var _ = pipeline.sendNotice(tickedNanos);
+    }
+    if (ticks > 0 && pipeline.announces()) {
+      node.after(TICK_MILLIS, () -> resumeStalledNotice(pipeline, ticks - 1));
     }
   }
 
