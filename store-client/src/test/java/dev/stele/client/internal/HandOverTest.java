@@ -58,6 +58,7 @@ final class HandOverTest {
   private final List<String> cleanups = new ArrayList<>();
   private final Map<String, Set<String>> cached = new HashMap<>();
   private final List<Long> tokens = new ArrayList<>();
+  private boolean cleanupFails;
 
   HandOverTest() {
     store.faults.heal();
@@ -130,6 +131,9 @@ final class HandOverTest {
   private Next reconcile(String host, Pass<String> pass) throws Exception {
     tokens.add(pass.token());
     if (pass.fact().isEmpty()) {
+      if (cleanupFails) {
+        fail("still cleaning up");
+      }
       cleanups.add(host + " " + pass.lastBody().orElse("unknown"));
       return Next.done();
     }
@@ -361,6 +365,23 @@ final class HandOverTest {
     advanceSeconds(POLL);
     assertThat(log).containsExactly("b runs");
     assertThat(b.status().stuck()).isEmpty();
+  }
+
+  @Test
+  void aSuccessorBlamesNoFilterForADeletedKey() {
+    start("a", agent("agent", "a").onHandOver(_ -> fail("still stopping")));
+    Controller b = start("b");
+    create("a");
+    write(WEB, on("b"));
+    advanceSeconds(1);
+    cleanupFails = true;
+    write(WEB, null);
+    advanceSeconds(POLL);
+    assertThat(b.status().stuck().getFirst().reason()).contains("still holds", "cleanup list");
+  }
+
+  private static void fail(String why) throws IOException {
+    throw new IOException(why);
   }
 
   @Test

@@ -160,14 +160,15 @@ public final class HandOver {
     return Collections.min(List.of(backoff(waited), LONGEST_WAIT, rest));
   }
 
-  private static Next waitFor(LifeRecord held, Duration waited) {
+  private Next waitFor(LifeRecord held, Duration waited) {
     if (waited.compareTo(LONGEST_WAIT) < 0) {
       return Next.after(backoff(waited));
     }
-    String why =
-        "the controller that selects %s has not handed this key over: check its status, and that"
-                .formatted(held.where())
-            + " no fact matches both filters";
+    String problem =
+        life.matches()
+            ? "has not handed this key over: check its status, and that no fact matches both filters"
+            : "still holds this key, and may be cleaning it up: see 'stele cleanup list'";
+    String why = "the controller that selects " + held.where() + " " + problem;
     return new Next(Optional.of(LONGEST_WAIT), Optional.of(why));
   }
 
