@@ -271,9 +271,10 @@ final class LeasesTest {
   void readShowsWaiters() {
     leases().acquire(acquire("a", "me").build());
     node.leases.holdsWaits = true;
+    // A longer wait would queue again after its rejection.
     CompletableFuture<Refused> waiting =
         CompletableFuture.supplyAsync(
-            () -> Refused.by(() -> leases().acquire(acquire("a", "you").setWaitMillis(9).build())));
+            () -> Refused.by(() -> leases().acquire(acquire("a", "you").setWaitMillis(1).build())));
     await().until(() -> shown("a").getWaiters() == 1);
     node.leases.line.remove().turn().complete(node.leases.yours());
     assertThat(waiting.join().reason()).isEqualTo(Reason.LEASE_HELD);

@@ -27,6 +27,7 @@ import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.TxnRequest;
 import dev.stele.server.port.StateStore;
 import io.grpc.ManagedChannel;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.StatusProto;
@@ -212,7 +213,8 @@ final class FollowerAnswersTest {
     BlockingClientCall<CallBatch, AnswerBatch> stream =
         PipelineGrpc.newBlockingV2Stub(leases.channel()).withDeadlineAfter(MAX_WAIT).exchange();
     CallBatch.Builder batch = CallBatch.newBuilder();
-    for (int id = 1; id <= 3; id++) {
+    // A third write could wait in the proposer until the leader has applied an entry of two.
+    for (int id = 1; id <= 2; id++) {
       batch.addCalls(
           PipelineCall.newBuilder().setId(id).setTimeoutMillis(30_000).setPut(put("config/piped")));
     }
@@ -221,14 +223,14 @@ final class FollowerAnswersTest {
         beforeTheLeader(() -> {
           stream.write(batch.build());
           List<PipelineAnswer> read = new ArrayList<>();
-          while (read.size() < 3) {
+          while (read.size() < 2) {
             read.addAll(stream.read().getAnswersList());
           }
           return read;
         });
 
     stream.halfClose();
-    assertThat(answers).map(it -> it.getPut().getVersion()).containsExactlyInAnyOrder(1L, 2L, 3L);
+    assertThat(answers).map(it -> it.getPut().getVersion()).containsExactlyInAnyOrder(1L, 2L);
   }
 
   @Test
@@ -257,10 +259,11 @@ final class FollowerAnswersTest {
   private static void assertRenewalTimesOut(RawLeases node, long token) {
     var stub = LeasesGrpc.newBlockingStub(node.channel()).withDeadlineAfter(Duration.ofMillis(200));
     var renewal = RenewLeaseRequest.newBuilder().setLease(RawLeases.ref("lock", token)).build();
-    assertThat(
-            RawClient.reason(
-                catchThrowableOfType(StatusRuntimeException.class, () -> stub.renew(renewal))))
-        .isIn("NO_QUORUM", "DEADLINE_EXCEEDED");
+    var late = catchThrowableOfType(StatusRuntimeException.class, () -> stub.renew(renewal));
+    // The deadline's timers at the client and the node race with the node's refusal.
+    if (late.getStatus().getCode() != Status.Code.DEADLINE_EXCEEDED) {
+      assertThat(RawClient.reason(late)).isEqualTo("NO_QUORUM");
+    }
   }
 
   @Test

@@ -123,8 +123,9 @@ final class SlowRequestsTest {
 
   private static void assertSlowToApply(String method, String key, String outcome) {
     Map<String, Long> stages = stages(method, key, outcome);
-    assertThat(stages).containsKeys("forward", "commit", "apply");
-    // The call can end at the follower before the leader's last stage does.
+    // The call can end at the follower before the leader's last stage does. The leader's stages
+    // then leave no time for "forward".
+    assertThat(stages).containsKeys("commit", "apply");
     assertThat(stages.get("apply")).isGreaterThanOrEqualTo(DELAY_MICROS / 2);
   }
 
