@@ -42,6 +42,7 @@ public final class Call extends StageClock {
   boolean waits;
 
   boolean batchable;
+  boolean streamable;
 
   @Nullable Runnable onQueued;
 
@@ -84,6 +85,7 @@ public final class Call extends StageClock {
   public Call step(Request part, long partDeadlineNanos) {
     Call step = new Call(source, part, partDeadlineNanos, ticker, root);
     step.batchable = batchable;
+    step.streamable = streamable;
     step.waits = waits;
     step.voter = voter;
     step.writeId = writeId;
@@ -132,6 +134,11 @@ public final class Call extends StageClock {
   /** Whether this is a write that may be forwarded together with others. */
   public boolean mayBeBatched() {
     return batchable;
+  }
+
+  /** Whether the leader serves several such batches in one call. */
+  public boolean mayBeStreamed() {
+    return streamable;
   }
 
   /** {@link Request#needsLeader} of the client's request. */

@@ -158,10 +158,9 @@ public final class WriteRouter {
     call.waits = mayWait;
     long responseBytes = RESPONSE_COPIES * command.maxAnswerBytes();
     if (responseBytes == 0) {
-      call.batchable =
-          !mayWait
-              && gate.isEmpty()
-              && context.store().meta().featureLevel() >= FeatureLevels.FORWARDED_BATCHES;
+      int level = context.store().meta().featureLevel();
+      call.batchable = !mayWait && gate.isEmpty() && level >= FeatureLevels.FORWARDED_BATCHES;
+      call.streamable = level >= FeatureLevels.WRITE_IDS;
       return route(call, command, gate, answer);
     }
     // Once the write is proposed, its response can no longer be refused.

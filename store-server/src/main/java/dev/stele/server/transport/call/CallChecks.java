@@ -56,27 +56,30 @@ public final class CallChecks {
             CallChecks::requireTimeLeft));
   }
 
-  /** Runs the checks from {@code first} on, and then starts the call. Only on its event loop. */
-  void run(InboundCall call, int first) {
+  /**
+   * Runs the checks from {@code first} on, and then {@code passed}. Only on the call's event loop.
+   */
+  void run(InboundCall call, int first, Runnable passed) {
     for (int i = first; i < checks.size(); i++) {
       CompletableFuture<Optional<Failure>> verdict = checks.get(i).check(call);
       if (!verdict.isDone()) {
         int next = i + 1;
         var _ =
             verdict.whenComplete(
-                (refusal, thrown) -> call.resume(() -> resume(call, verdict, next)));
+                (refusal, thrown) -> call.resume(() -> resume(call, verdict, next, passed)));
         return;
       }
       if (isRefused(call, verdict)) {
         return;
       }
     }
-    call.serve();
+    passed.run();
   }
 
-  private void resume(InboundCall call, CompletableFuture<Optional<Failure>> verdict, int next) {
+  private void resume(
+      InboundCall call, CompletableFuture<Optional<Failure>> verdict, int next, Runnable passed) {
     if (!isRefused(call, verdict)) {
-      run(call, next);
+      run(call, next, passed);
     }
   }
 

@@ -39,7 +39,7 @@ public final class Credentials {
   static final Metadata.Key<String> PROTECTED = key("stele-protected");
 
   /** Marks a forwarded call that carries several writes. See {@link ForwardedBatch}. */
-  static final Metadata.Key<String> BATCH = key("stele-batch");
+  public static final Metadata.Key<String> BATCH = key("stele-batch");
 
   /** The UUID under which the calling node expects the forwarded write in the log. */
   static final Metadata.Key<String> WRITE_ID = key("stele-write-id");

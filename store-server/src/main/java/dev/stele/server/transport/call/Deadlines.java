@@ -21,6 +21,9 @@ public final class Deadlines {
 
   private static final int RETURN_TRIP_DIVISOR = 10;
 
+  /** A write with a shorter timeout is forwarded alone: the leader reserves less time for it. */
+  public static final Duration BATCH_MIN = RETURN_TRIP_MAX.multipliedBy(RETURN_TRIP_DIVISOR);
+
   /** Ends a call whose caller has stopped waiting. */
   public static final Failure PASSED =
       Failure.of(Reason.OUTCOME_UNKNOWN, "the call's deadline has passed").afterDeadline();

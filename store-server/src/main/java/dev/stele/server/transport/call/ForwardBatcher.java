@@ -44,17 +44,18 @@ final class ForwardBatcher {
    */
   private static final long DEADLINE_STEP_NANOS = Deadlines.RETURN_TRIP_MAX.toNanos() / 2;
 
-  /** With a shorter timeout, the leader reserves less time. */
-  private static final long MIN_TIMEOUT_NANOS = 10 * Deadlines.RETURN_TRIP_MAX.toNanos();
+  /** How a request travels to the leader. */
+  enum Form {
+    SINGLE,
+    BATCH,
+    /** A batch on one of the {@link ForwardStreams}. */
+    STREAMED_BATCH
+  }
 
   /** Sends one call to the leader. See {@link PeerClient#forward}. */
   interface Sender {
     <R> CompletableFuture<Forwarded<R>> send(
-        Call call,
-        MethodDescriptor<?, ?> method,
-        byte[] request,
-        NodeAddress leader,
-        boolean batch);
+        Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader, Form form);
   }
 
   /** What the writes of one batch have in common. */
@@ -87,7 +88,7 @@ final class ForwardBatcher {
     return call.mayBeBatched()
         && request.length <= PeerClient.SMALL_BYTES
         && call.trace() == null
-        && call.remainingNanos() >= MIN_TIMEOUT_NANOS
+        && call.remainingNanos() >= Deadlines.BATCH_MIN.toNanos()
         && !call.memory().isContended();
   }
 
@@ -134,10 +135,12 @@ final class ForwardBatcher {
         open.remove(route, this);
       }
       try {
-        if (writes.size() == 1) {
-          sendAlone(writes.get(0));
+        if (writes.getFirst().call().mayBeStreamed()) {
+          sendTogether(Form.STREAMED_BATCH);
+        } else if (writes.size() == 1) {
+          sendAlone(writes.getFirst());
         } else {
-          sendTogether();
+          sendTogether(Form.BATCH);
         }
       } catch (RuntimeException e) {
         failAll("forwarding failed: " + e);
@@ -152,11 +155,11 @@ final class ForwardBatcher {
                   route.method(),
                   write.request().unsafeArray(),
                   route.leader(),
-                  false)
+                  Form.SINGLE)
               .thenAccept(write.outcome()::complete);
     }
 
-    private void sendTogether() {
+    private void sendTogether(Form form) {
       ForwardedCalls.Builder calls = ForwardedCalls.newBuilder();
       for (Write<?> write : writes) {
         UUID id = Objects.requireNonNullElse(write.call().writeId(), ForwardedBatch.NO_ID);
@@ -171,10 +174,11 @@ final class ForwardBatcher {
       // A call of its own, so that one client's cancellation does not end the others' writes.
       Call first = writes.get(0).call();
       long deadline = (route.deadlineStep() + 1) * DEADLINE_STEP_NANOS;
-      Call all = new Call(first.source(), first.request(), deadline, ticker);
+      Call all =
+          writes.size() == 1 ? first : new Call(first.source(), first.request(), deadline, ticker);
       CompletableFuture<Void> unused =
           sender
-              .send(all, route.method(), calls.build().toByteArray(), route.leader(), true)
+              .send(all, route.method(), calls.build().toByteArray(), route.leader(), form)
               .thenAccept(this::ended);
     }
 

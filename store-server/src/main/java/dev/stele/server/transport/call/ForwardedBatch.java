@@ -10,6 +10,7 @@ import dev.stele.proto.peer.v1.ForwardedCalls;
 import dev.stele.proto.peer.v1.ForwardedResults;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
@@ -24,6 +25,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 
 /** Decodes the writes that a {@link ForwardBatcher} sent in one call, and encodes their results. */
 final class ForwardedBatch {
@@ -36,10 +38,19 @@ final class ForwardedBatch {
 
   private final InboundCall batch;
   private final CallRuntime runtime;
+  private final Consumer<ForwardedResults> respond;
+  private final List<Reservation> held = new ArrayList<>();
   private final List<Write<?>> writes = new ArrayList<>();
   private final AtomicInteger pending = new AtomicInteger();
 
-  ForwardedBatch(InboundCall batch, CallRuntime runtime) {
+  /**
+   * Takes over the memory of the request that is being delivered.
+   *
+   * @param respond runs on the event loop, unless the call is over
+   */
+  ForwardedBatch(InboundCall batch, CallRuntime runtime, Consumer<ForwardedResults> respond) {
+    this.respond = respond;
+    held.addAll(batch.takeRequest().parts());
     this.batch = batch;
     this.runtime = runtime;
   }
@@ -51,27 +62,32 @@ final class ForwardedBatch {
    */
   <Q extends Message> void serve(byte[] request, Handler<Q, ?> handler) {
     long now = runtime.ticker().nanos();
+    long lastDeadline = now;
     Descriptor type = batch.rpc().prototype().getDescriptorForType();
     List<Write<?>> all = new ArrayList<>();
     for (ForwardedCalls.Call call :
         RequestBytes.parse(ForwardedCalls.getDefaultInstance(), request, true).getCallsList()) {
       ByteString encoded = call.getRequest();
       long fields = FieldCount.of(encoded.newCodedInput(), type);
-      if (batch.memory().tryReserve(Purpose.REQUEST, WRITE_BYTES + FIELD_BYTES * fields) == null) {
+      Reservation reserved =
+          batch.memory().tryReserve(Purpose.REQUEST, WRITE_BYTES + FIELD_BYTES * fields);
+      if (reserved == null) {
         throw new RefusedException(Failure.noMemory(batch.memory()));
       }
+      held.add(reserved);
       // The follower has parsed it, so this fails only if the batch is damaged.
       Q parsed = RequestBytes.parse(batch.rpc(), encoded, true);
       Source source = batch.source().from(new Origin(call.getOrigin()));
       UUID id = new UUID(call.getWriteIdHigh(), call.getWriteIdLow());
       source = id.equals(NO_ID) ? source : source.withWriteId(id);
       long deadline = Deadlines.endNanos(now, call.getTimeoutNanos());
-      all.add(new Write<>(handler, parsed, encoded, source, deadline));
+      lastDeadline = Math.max(lastDeadline, deadline);
+      all.add(new Write<>(handler, parsed, encoded, source, now, deadline));
     }
 
     writes.addAll(all);
     pending.set(writes.size() + 1);
-    batch.expireAt(batch.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
+    batch.expireAt(lastDeadline + CallLimits.REPLY_TIME.toNanos());
     for (Write<?> write : writes) {
       write.begin();
       write.serve();
@@ -86,10 +102,17 @@ final class ForwardedBatch {
 
   private void ended() {
     if (pending.decrementAndGet() == 0) {
-      ForwardedResults.Builder results = ForwardedResults.newBuilder();
-      writes.forEach(write -> results.addResults(write.result));
-      batch.respond(ResponseBytes.of(results.build()), new Metadata());
+      batch.resume(this::finish);
     }
+  }
+
+  private void finish() {
+    ForwardedResults.Builder results = ForwardedResults.newBuilder();
+    writes.forEach(write -> results.addResults(write.result));
+    respond.accept(results.build());
+    // The call's account outlives this batch.
+    writes.forEach(Write::release);
+    held.forEach(Reservation::close);
   }
 
   private final class Write<Q extends Message> extends BatchedCall {
@@ -98,14 +121,20 @@ final class ForwardedBatch {
     private final ByteString encoded;
     private final ForwardedResults.Result.Builder result = ForwardedResults.Result.newBuilder();
 
-    Write(Handler<Q, ?> handler, Q request, ByteString encoded, Source source, long deadlineNanos) {
+    Write(
+        Handler<Q, ?> handler,
+        Q request,
+        ByteString encoded,
+        Source source,
+        long beganNanos,
+        long deadlineNanos) {
       super(
           batch,
           ForwardedBatch.this.runtime,
           batch.rpc(),
           request,
           source,
-          batch.beganNanos(),
+          beganNanos,
           deadlineNanos);
       this.handler = handler;
       this.request = request;

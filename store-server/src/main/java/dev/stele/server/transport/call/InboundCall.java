@@ -46,6 +46,7 @@ public abstract class InboundCall {
   private final boolean needsLeader;
   private final AtomicBoolean closed = new AtomicBoolean();
   private Listener listener = NOT_STARTED;
+  private CallChecks checks = CallChecks.NONE;
   private long beganNanos;
 
   // The checks set these, on the event loop.
@@ -124,8 +125,8 @@ public abstract class InboundCall {
     return beganNanos;
   }
 
-  /** Whether it carries several forwarded writes. */
-  final boolean isBatch() {
+  /** Whether it carries batches of forwarded writes. */
+  public final boolean isBatch() {
     return headers.containsKey(Credentials.BATCH);
   }
 
@@ -156,11 +157,14 @@ public abstract class InboundCall {
       connection.stats().watchStreams(1);
     }
     rpc.protocol().began(this);
-    checks.run(this, 0);
+    this.checks = checks;
+    checks.run(this, 0, () -> listener = rpc.server().start(this));
   }
 
-  final void serve() {
-    listener = rpc.server().start(this);
+  /** Counts and checks a further batch like a new call. Only on the event loop. */
+  final void recheck(Runnable passed) {
+    connection.stats().called(1);
+    checks.run(this, 0, passed);
   }
 
   protected final Listener listener() {

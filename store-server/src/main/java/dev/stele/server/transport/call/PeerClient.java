@@ -6,8 +6,6 @@ import dev.stele.proto.v1.KeepAliveRequest;
 import dev.stele.proto.v1.KeepAliveResponse;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
 import dev.stele.server.net.PeerChannels;
 import dev.stele.server.port.NodeAddress;
@@ -16,31 +14,20 @@ import dev.stele.server.port.Ticker;
 import dev.stele.server.port.TraceContext;
 import dev.stele.server.port.Vote;
 import dev.stele.server.request.Call;
-import dev.stele.server.request.CallResult;
-import dev.stele.server.request.Failure;
 import dev.stele.server.request.Forwarded;
 import dev.stele.server.transport.EventLoops;
+import dev.stele.server.transport.call.ForwardBatcher.Form;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
-import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
-import io.grpc.ClientStreamTracer;
 import io.grpc.ConnectivityState;
-import io.grpc.Drainable;
-import io.grpc.KnownLength;
 import io.grpc.ManagedChannel;
-import io.grpc.ManagedChannelBuilder;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -56,7 +43,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Calls the other nodes' API listeners under this node's identity. It forwards clients' calls to
@@ -96,40 +82,6 @@ public final class PeerClient implements AutoCloseable {
 
   private static final long RECONNECT_NANOS = Duration.ofMillis(50).toNanos();
 
-  /** Passes requests and responses on as they are, without parsing them. */
-  private static final MethodDescriptor.Marshaller<byte[]> BYTES =
-      new MethodDescriptor.Marshaller<>() {
-        @Override
-        public InputStream stream(byte[] value) {
-          return new Drained(value);
-        }
-
-        @Override
-        public byte[] parse(InputStream stream) {
-          try {
-            // readAllBytes allocates 8 KiB or more for the smallest response.
-            return stream instanceof KnownLength
-                ? stream.readNBytes(stream.available())
-                : stream.readAllBytes();
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        }
-      };
-
-  /** gRPC would copy an ordinary stream through a new buffer of 8 KiB. */
-  private static final class Drained extends ByteArrayInputStream
-      implements Drainable, KnownLength {
-    Drained(byte[] bytes) {
-      super(bytes);
-    }
-
-    @Override
-    public int drainTo(OutputStream target) throws IOException {
-      return (int) transferTo(target);
-    }
-  }
-
   private final EventLoops loops;
   private final PeerChannels channels;
   private final Ticker ticker;
@@ -165,7 +117,8 @@ public final class PeerClient implements AutoCloseable {
       ManagedChannel channel,
       int generation,
       AtomicLong lastReconnectNanos,
-      ForwardWindow window) {}
+      ForwardWindow window,
+      ForwardStreams streams) {}
 
   /**
    * A connection to {@code node}. It is opened when it is first used, and again when this node has
@@ -203,16 +156,18 @@ public final class PeerClient implements AutoCloseable {
   }
 
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
-    ManagedChannelBuilder<?> channel =
+    ManagedChannel channel =
         channels
             .to(node, encryption, tls.mode())
             .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
-            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .build();
     return new Connection(
-        channel.build(),
+        channel,
         generation,
         new AtomicLong(ticker.nanos()),
-        new ForwardWindow(ticker, this::later));
+        new ForwardWindow(ticker, this::later),
+        new ForwardStreams(channel, this::later));
   }
 
   private void later(Runnable task, Duration delay) {
@@ -255,15 +210,15 @@ public final class PeerClient implements AutoCloseable {
     CompletableFuture<Forwarded<R>> outcome =
         batched && ForwardBatcher.accepts(call, request)
             ? batcher.add(call, method, request, leader)
-            : send(call, method, request, leader, false);
+            : send(call, method, request, leader, Form.SINGLE);
     return identity.isRelay()
         ? outcome.thenApply(each -> RelayRules.withoutLeader(method, each))
         : outcome;
   }
 
   private <R> CompletableFuture<Forwarded<R>> send(
-      Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader, boolean batch) {
-    Lane bySize = batch || request.length <= SMALL_BYTES ? Lane.SMALL : Lane.BULK;
+      Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader, Form form) {
+    Lane bySize = form != Form.SINGLE || request.length <= SMALL_BYTES ? Lane.SMALL : Lane.BULK;
     Connection connection = connection(leader, call.waitsAtLeader() ? Lane.WAITING : bySize);
     CompletableFuture<Forwarded<R>> outcome = new CompletableFuture<>();
     connection
@@ -271,24 +226,25 @@ public final class PeerClient implements AutoCloseable {
         .submit(
             call.source().origin().name(),
             ended -> {
-              ForwardedCall<R> forwarded =
-                  new ForwardedCall<>(
-                      call,
-                      identity.memberId(),
-                      result -> {
-                        if (result instanceof Forwarded.NotSent) {
-                          reconnect(connection);
-                        }
-                        ended.run();
-                        outcome.complete(result);
-                      });
+              Consumer<Forwarded<R>> end =
+                  result -> {
+                    if (result instanceof Forwarded.NotSent) {
+                      reconnect(connection);
+                    }
+                    ended.run();
+                    outcome.complete(result);
+                  };
               if (call.cancelled() || call.remainingNanos() <= 0) {
-                forwarded.ended.accept(
-                    new Forwarded.NotSent<>("too many calls wait for the leader"));
+                end.accept(new Forwarded.NotSent<>("too many calls wait for the leader"));
                 return;
               }
+              var forwarded = new ForwardedCall<>(call, method, request, identity.memberId(), end);
               try {
-                start(forwarded, connection, method, request, headers(call, leader, batch));
+                if (form == Form.STREAMED_BATCH) {
+                  connection.streams().send(forwarded, () -> headers(call, leader, form));
+                } else {
+                  forwarded.start(connection.channel(), headers(call, leader, form));
+                }
               } catch (RuntimeException e) {
                 forwarded.onClose(Status.INTERNAL.withCause(e), new Metadata());
               }
@@ -296,27 +252,7 @@ public final class PeerClient implements AutoCloseable {
     return outcome;
   }
 
-  private static void start(
-      ForwardedCall<?> forwarded,
-      Connection connection,
-      MethodDescriptor<?, ?> method,
-      byte[] request,
-      Metadata headers) {
-    Call call = forwarded.call;
-    CallOptions options =
-        CallOptions.DEFAULT
-            .withDeadlineAfter(call.remainingNanos(), TimeUnit.NANOSECONDS)
-            .withStreamTracerFactory(forwarded.tracer());
-    ClientCall<byte[], byte[]> there =
-        connection.channel().newCall(method.toBuilder(BYTES, BYTES).build(), options);
-    there.start(forwarded, headers);
-    there.request(1);
-    there.sendMessage(request);
-    there.halfClose();
-    call.onCancel(() -> there.cancel("the client cancelled the call", null));
-  }
-
-  private Metadata headers(Call call, NodeAddress leader, boolean batch) {
+  private Metadata headers(Call call, NodeAddress leader, Form form) {
     Metadata headers = Credentials.of(identity, leader.id());
     headers.put(Credentials.FORWARDED, call.source().origin().name());
     headers.put(Credentials.CALLER, call.caller().text());
@@ -326,8 +262,10 @@ public final class PeerClient implements AutoCloseable {
     if (call.memory().priority() == Account.Priority.PROTECTED) {
       headers.put(Credentials.PROTECTED, "true");
     }
-    if (batch) {
+    if (form != Form.SINGLE) {
+      // The headers below belong to one call.
       headers.put(Credentials.BATCH, "true");
+      return headers;
     }
     UUID writeId = call.writeId();
     if (writeId != null) {
@@ -488,110 +426,6 @@ public final class PeerClient implements AutoCloseable {
 
     public static <R> PeerAnswer<R> none(String whyNot) {
       return new PeerAnswer<>(Optional.empty(), whyNot);
-    }
-  }
-
-  /**
-   * One forwarded call. The leader's response is passed on unchanged. If there is none, the result
-   * depends on whether the call was sent: if not, it had no effect; if so, the outcome is unknown.
-   *
-   * @param <R> the response
-   */
-  private static final class ForwardedCall<R> extends ClientCall.Listener<byte[]> {
-    private final Consumer<Forwarded<R>> ended;
-    private byte @Nullable [] response;
-    private volatile boolean sent;
-    private final Call call;
-    private final String self;
-
-    ForwardedCall(Call call, String self, Consumer<Forwarded<R>> ended) {
-      this.call = call;
-      this.self = self;
-      this.ended = ended;
-    }
-
-    /**
-     * Records when the call is handed to a connection. From then on it may reach the leader even if
-     * it fails here: a broken link buffers it, and delivers it on recovery. gRPC creates a new
-     * tracer for a transparent retry, which it makes only if the leader has not seen the call.
-     */
-    ClientStreamTracer.Factory tracer() {
-      return new ClientStreamTracer.Factory() {
-        @Override
-        public ClientStreamTracer newClientStreamTracer(
-            ClientStreamTracer.StreamInfo info, Metadata headers) {
-          sent = false;
-          return new ClientStreamTracer() {
-            @Override
-            public void streamCreated(Attributes transport, Metadata sentHeaders) {
-              sent = true;
-            }
-          };
-        }
-      };
-    }
-
-    @Override
-    public void onMessage(byte[] message) {
-      response = message;
-    }
-
-    @Override
-    public void onClose(Status status, Metadata trailers) {
-      call.leaderReported(trailers.get(STAGES));
-      ended.accept(outcome(status, trailers));
-    }
-
-    private Forwarded<R> outcome(Status status, Metadata trailers) {
-      if (status.isOk() && response != null) {
-        return new Forwarded.Answered<>(new CallResult.Passed<>(Bytes.wrap(response)));
-      }
-      if (Authentication.refusesPeer(status, self)) {
-        return unavailable(
-            "the leader refuses %s, which forwarded the call: %s"
-                .formatted(self, status.getDescription()));
-      }
-      if (trailers.containsKey(StatusMapping.REASON)) {
-        return new Forwarded.Answered<>(new PeerFailure<>(status, callTrailers(trailers)));
-      }
-      if (status.getCode() == Status.Code.UNIMPLEMENTED) {
-        return unavailable(
-            "the leader runs an older release, which does not support this method: upgrade every"
-                + " node first");
-      }
-      if (!sent) {
-        return new Forwarded.NotSent<>("the leader is unreachable: " + describe(status));
-      }
-      Failure unknown =
-          Failure.of(
-              Reason.OUTCOME_UNKNOWN,
-              "the leader did not respond (%s): the call may have taken effect"
-                  .formatted(status.getCode()));
-      boolean late = status.getCode() == Status.Code.DEADLINE_EXCEEDED;
-      return new Forwarded.Answered<>(
-          new CallResult.Failed<>(late ? unknown.afterDeadline() : unknown));
-    }
-
-    /** The call had no effect, and another node or the next leader may serve it. */
-    private Forwarded<R> unavailable(String why) {
-      Failure failure = Failure.of(Reason.NO_QUORUM, why);
-      return new Forwarded.Answered<>(
-          new PeerFailure<>(StatusMapping.status(failure), StatusMapping.trailers(failure)));
-    }
-
-    /** Leaves out the trailers that belong to the connection between the nodes. */
-    private static Metadata callTrailers(Metadata trailers) {
-      Metadata kept = new Metadata();
-      copy(StatusMapping.DETAILS, trailers, kept);
-      copy(StatusMapping.REASON, trailers, kept);
-      return kept;
-    }
-
-    private static <T> void copy(Metadata.Key<T> key, Metadata from, Metadata to) {
-      T value = from.get(key);
-      if (value != null) {
-        to.put(key, value);
-      }
     }
   }
 }

@@ -59,13 +59,16 @@ public final class UnaryCall<Q extends Message> extends ServedCall {
 
   static <Q extends Message> Rpc.Server server(Handler<Q, ?> handler, CallRuntime runtime) {
     return inbound -> {
+      if (inbound.isBatch()) {
+        return new BatchListener(inbound, runtime, handler);
+      }
       // Two, to detect callers that send more than one.
       inbound.request(2);
       return new Listener<>(inbound, runtime, handler);
     };
   }
 
-  /** Waits for the only request, and serves it or the batch that it holds. */
+  /** Waits for the only request, and serves it. */
   private static final class Listener<Q extends Message> implements InboundCall.Listener {
     private final InboundCall inbound;
     private final CallRuntime runtime;
@@ -73,7 +76,6 @@ public final class UnaryCall<Q extends Message> extends ServedCall {
     private byte @Nullable [] encoded;
     private boolean refused;
     private @Nullable UnaryCall<Q> call;
-    private @Nullable ForwardedBatch batch;
 
     Listener(InboundCall inbound, CallRuntime runtime, Handler<Q, ?> handler) {
       this.inbound = inbound;
@@ -103,9 +105,6 @@ public final class UnaryCall<Q extends Message> extends ServedCall {
       try {
         if (encoded == null) {
           throw new RefusedException(Reason.INVALID_FIELD, "request", "no request");
-        } else if (inbound.isBatch()) {
-          batch = new ForwardedBatch(inbound, runtime);
-          batch.serve(encoded, handler);
         } else {
           Q request =
               RequestBytes.parse(inbound.rpc(), UnsafeByteOperations.unsafeWrap(encoded), true);
@@ -129,8 +128,6 @@ public final class UnaryCall<Q extends Message> extends ServedCall {
     public void ended(boolean completed) {
       if (call != null && !completed) {
         call.cancel();
-      } else if (batch != null && !completed) {
-        batch.cancel();
       }
     }
   }

@@ -5,6 +5,7 @@ import com.google.common.base.Ascii;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.call.Credentials;
 import dev.stele.server.transport.call.Rpc;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.Metadata;
@@ -88,7 +89,9 @@ final class Dispatcher {
 
   private void grpc(Exchange exchange, RequestHead head) {
     Rpc rpc = site.rpcs().find(head.path());
-    boolean oneResponse = rpc == null || !rpc.sendsManyResponses();
+    boolean oneResponse =
+        (rpc == null || !rpc.sendsManyResponses())
+            && !head.headers().containsKey(Credentials.BATCH.name());
     String encoding = head.headers().getOrDefault("grpc-encoding", "identity");
     CallFormat format = new GrpcFormat(exchange, oneResponse, encoding.equals("gzip"));
     if (!encoding.equals("identity") && !encoding.equals("gzip")) {

@@ -374,8 +374,14 @@ final class HttpCall extends InboundCall {
     }
 
     @Override
+    public boolean answersInTurn() {
+      return isBatch();
+    }
+
+    @Override
     public Duration memoryWait() {
-      return Call.memoryWait(remainingNanos());
+      // The deadlines of a batch are in the request that waits.
+      return Call.memoryWait(isBatch() ? Deadlines.BATCH_MIN.toNanos() : remainingNanos());
     }
 
     @Override

@@ -61,6 +61,9 @@ final class RequestReader {
 
     void halfClose();
 
+    /** Whether the call asks for a request only after it has answered the earlier ones. */
+    boolean answersInTurn();
+
     /** How long a request may wait for memory. */
     Duration memoryWait();
 
@@ -172,7 +175,7 @@ final class RequestReader {
 
   private void refuseForMemory() {
     Failure failure = Failure.noMemory(memory);
-    if (anyDelivered) {
+    if (anyDelivered && !(demand > 0 && receiver.answersInTurn())) {
       // OVERLOADED would claim that the earlier requests have changed nothing.
       exchange.link.rejected(Reason.OVERLOADED);
       receiver.cut(Failure.of(Reason.OUTCOME_UNKNOWN, failure.message()));
