@@ -7,10 +7,12 @@ import static org.awaitility.Awaitility.await;
 import com.google.protobuf.Message;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.error.Reason;
 import dev.stele.proto.v1.AcquireLeaseRequest;
 import dev.stele.proto.v1.NextClaimRequest;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.ReleaseClaimRequest;
+import io.grpc.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Workers take one item after the other. */
 final class WorkersTest {
@@ -118,18 +122,28 @@ final class WorkersTest {
     }
   }
 
-  @Test
-  void idleWorkersRequestItemsConcurrently() {
+  @ParameterizedTest(name = "after an unknown outcome: {0}")
+  @ValueSource(booleans = {false, true})
+  void idleWorkersRequestItemsConcurrently(boolean unknown) {
     List<Runnable> jobs = new ArrayList<>();
+    cluster.sessions = false;
+    nothingIsLeft();
     try (Workers workers = draft().executor(jobs::add).concurrency(4).start(_ -> {})) {
-      assertThat(cluster.a.calls(NextClaimRequest.class)).isEqualTo(4);
+      cluster.a.claims.exhausted = false;
+      if (unknown) {
+        cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
+      }
+      cluster.time.advance(Duration.ofSeconds(31));
+      assertThat(jobs).hasSize(4);
+      long before = cluster.a.calls(NextClaimRequest.class);
+      assertThat(before).isEqualTo(unknown ? 5 : 4);
       for (int job = 0; job < 3; job++) {
         // The release succeeds at once, and the next request takes a second.
         cluster.a.delays(cluster.time, 1, null).delays(cluster.time, 1_000, null);
         jobs.removeFirst().run();
         cluster.time.advance(Duration.ofMillis(1));
       }
-      assertThat(cluster.a.calls(NextClaimRequest.class)).isEqualTo(7);
+      assertThat(cluster.a.calls(NextClaimRequest.class)).isEqualTo(before + 3);
 
       nothingIsLeft();
       cluster.time.advance(Duration.ofSeconds(1));

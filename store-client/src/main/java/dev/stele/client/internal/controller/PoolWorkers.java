@@ -280,13 +280,16 @@ final class PoolWorkers extends Component implements Workers, Campaign.Office {
           && !(probing && streak.isSuspect());
     }
 
-    /** While anything fails or is limited, each answer decides what to request next. */
+    /**
+     * While anything fails or is limited, each answer decides what to request next. The search for
+     * orphans needs a moment without a request in flight.
+     */
     private boolean mayAskConcurrently() {
       return items.size() + asking < setting.concurrency()
           && parked.isEmpty()
           && released.isEmpty()
           && limit == null
-          && !unsure
+          && !orphansDue
           && !streak.isSuspect();
     }
 
