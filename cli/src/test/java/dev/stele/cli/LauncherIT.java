@@ -124,6 +124,8 @@ final class LauncherIT {
     "home/lib/library.jar, a patch, 1000",
     "home/lib/stele-cli-2.jar, '', 1000",
     "home/lib/library.jar, '', -1000",
+    // A copy that has not kept the times.
+    "home/lib/stele-cli-1.jar, '', 1000",
     "jdk/lib/modules, another build, 1000",
     "jdk/release, JAVA_VERSION=25.0.2, 1000"
   })
@@ -137,6 +139,18 @@ final class LauncherIT {
     for (String command : List.of("get", "server")) {
       assertThat(run("home/bin/stele", "C", command)).doesNotContain("-XX:SharedArchiveFile=");
     }
+  }
+
+  @Test
+  void aNodeReportsOutdatedArchivesButAScriptedCommandDoesNot() throws Exception {
+    install("home");
+    run("home/bin/stele", "C", "--archive-classes");
+    date("home/lib/stele-cli-1.jar", 1000);
+
+    run("home/bin/stele", "C", "get");
+    assertThat(said()).isEmpty();
+    run("home/bin/stele", "C", "server");
+    assertThat(said()).contains("starting slowly", "home/bin/stele --archive-classes");
   }
 
   @Test

@@ -311,6 +311,13 @@ final class LauncherTest {
   }
 
   @Test
+  void aCommandAcceptsTheCollectorThatIsMeantForANode() throws Exception {
+    variables.put("STELE_JAVA_OPTS", "-XX:+UseG1GC");
+    assertThat(flags("get"))
+        .containsSubsequence("-XX:+UseSerialGC", "-XX:-UseSerialGC", "-XX:+UseG1GC");
+  }
+
+  @Test
   void rejectsUnknownLoadSetting() throws Exception {
     variables.put("STELE_SERVER_LOAD", "medium");
     assertThat(String.join("\n", said(ExitCode.USAGE, "server")))

@@ -9,6 +9,7 @@ import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.LoadedConfig;
 import java.io.IOException;
 import java.io.InputStream;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -53,6 +54,11 @@ public final class ServerCommand extends CliCommand {
   /** Opens the log, and runs a node until it stops. */
   public static int run(LoadedConfig loaded) throws InterruptedException {
     ServerLog.open(loaded.config().log(), loaded.config().node().id());
+    if (!System.getProperty("java.vm.info", "").contains("sharing")) {
+      LoggerFactory.getLogger(ServerCommand.class)
+          .info(
+              "starting slowly, because the JVM uses no class archive: see docs/operations/install.md#archive");
+    }
     StoreServer.Options options =
         StoreServer.Options.embedded().withLogLines(ServerLog::recentLines);
     if (!loaded.config().trace().endpoint().isEmpty()) {
