@@ -710,4 +710,24 @@ final class LifeTest {
         .as("the delete, and one commit for each phase of the cleanup")
         .isEqualTo(4);
   }
+
+  @Test
+  void keysThatAreDeletedTogetherShareTheCommitsThatBeginTheirCleanups() {
+    int count = 50;
+    Controller first = apps().start(_ -> Next.done());
+    IntStream.range(0, count).forEach(i -> store.write("app/" + i, "1"));
+    advanceSeconds(2);
+    stop(first);
+    IntStream.range(0, count).forEach(i -> store.write("app/" + i, (String) null));
+
+    apps().start(_ -> Next.after(Duration.ofHours(1)));
+    long before = store.revision();
+    advanceSeconds(5);
+    assertThat(keys("control/lives/"))
+        .hasSize(count)
+        .allMatch(key -> store.now().get(key).getBody().toStringUtf8().contains("CLEANING"));
+    assertThat(store.revision() - before)
+        .as("the lease, a few batches, and for each key what its cleanup waits for")
+        .isLessThan(count + 10L);
+  }
 }

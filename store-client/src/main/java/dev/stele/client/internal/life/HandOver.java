@@ -68,6 +68,10 @@ public final class HandOver {
   }
 
   private Optional<Next> decide(boolean isWanted) throws Exception {
+    if (life.exists()) {
+      // Only a record of this filter is open so early.
+      return Optional.empty();
+    }
     if (spec.isFiltered()) {
       if (!life.matches() && !isWanted && recorded().isEmpty()) {
         return Optional.of(Next.done());

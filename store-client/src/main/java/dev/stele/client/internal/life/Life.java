@@ -144,15 +144,16 @@ final class Life {
   }
 
   /**
-   * Opens the record if that needs no call to the store: for a new key, or a life that continues.
+   * Opens the record if that needs no call to the store: for a new key, or a life that continues or
+   * has just ended.
    *
    * @throws IllegalArgumentException if a record is unreadable
    */
   boolean openAtOnce() {
-    if (record != null || fact.isEmpty()) {
-      return record != null;
+    if (record != null) {
+      return true;
     }
-    if (!key.fits()) {
+    if (fact.isPresent() && !key.fits()) {
       throw new IllegalArgumentException(
           "the name is too long for the key's record, "
               + key.record()
@@ -163,13 +164,19 @@ final class Life {
       LifeRecord found = LifeRecord.parse(own.get());
       if (found.phase() == Phase.LIVE
           && isNative(found)
-          && found.filterId().equals(context.spec().filterId())
-          && !isNewerThan(own.get().modRevision())) {
+          && found.filterId().equals(context.spec().filterId())) {
         stored = found.bytes(0);
         record = found;
-        refresh(fact.get());
+        if (fact.isEmpty() || isNewerThan(own.get().modRevision())) {
+          end();
+        } else {
+          refresh(fact.get());
+        }
       }
-    } else if (context.spec().formerly().isEmpty() && legacy().isEmpty() && !isTakenOver()) {
+    } else if (fact.isPresent()
+        && context.spec().formerly().isEmpty()
+        && legacy().isEmpty()
+        && !isTakenOver()) {
       record = fresh();
       refresh(fact.get());
     }
@@ -445,9 +452,10 @@ final class Life {
     }
   }
 
-  /** What holds as long as this life lasts, and its record is unchanged. */
+  /** What holds as long as the record is unchanged, and a live key is not deleted. */
   List<Compare> conditions() {
-    return List.of(writes.unchanged(key.record()), sameFact());
+    Compare sameRecord = writes.unchanged(key.record());
+    return isLive() ? List.of(sameRecord, sameFact()) : List.of(sameRecord);
   }
 
   private Compare sameFact() {

@@ -68,7 +68,9 @@ public final class RecordBatches {
   private void send() {
     List<Waiting> batch = new ArrayList<>();
     synchronized (this) {
-      while (inFlight < MAX_IN_FLIGHT && batch.size() < MAX_RECORDS && !waiting.isEmpty()) {
+      // A few records wait for the batch in flight, instead of taking a commit each.
+      int limit = waiting.size() < MAX_RECORDS ? 1 : MAX_IN_FLIGHT;
+      while (inFlight < limit && batch.size() < MAX_RECORDS && !waiting.isEmpty()) {
         batch.add(waiting.remove());
       }
       if (batch.isEmpty()) {
