@@ -154,7 +154,7 @@ final class ControllerTerm<T> {
   CompletableFuture<@Nullable Void> begin() {
     mandate
         .confirm()
-        .thenCompose(confirmed -> context.informer().atLeast(mandate.token()))
+        .thenCompose(_ -> Informers.atLeastUnselected(context.informer(), mandate.token()))
         .thenAccept(this::open)
         .whenComplete((opened, failure) -> {
           if (failure != null) {

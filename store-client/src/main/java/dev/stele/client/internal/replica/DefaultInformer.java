@@ -144,6 +144,10 @@ final class DefaultInformer implements Informer {
     return replica.awaitedUntil(waits.await(revision));
   }
 
+  void requestProgress() {
+    replica.requestProgress();
+  }
+
   @Override
   public Subscription listen(Consumer<? super List<Change>> listener) {
     Listening added = new Listening(Objects.requireNonNull(listener, "listener"));

@@ -89,6 +89,16 @@ public final class Informers implements AutoCloseable {
     return informer instanceof DefaultInformer own ? own.status(false) : informer.status();
   }
 
+  /** Like {@code atLeast}, for a revision that is known to change no selected fact. */
+  public static CompletableFuture<InformerView> atLeastUnselected(
+      Informer informer, long revision) {
+    CompletableFuture<InformerView> reached = informer.atLeast(revision);
+    if (!reached.isDone() && informer instanceof DefaultInformer own) {
+      own.requestProgress();
+    }
+    return reached;
+  }
+
   /**
    * Completes with the first state. Unlike {@code atLeast(0)}, it outlasts a rejected filter, which
    * a new schema or an upgrade of the nodes can make valid.
