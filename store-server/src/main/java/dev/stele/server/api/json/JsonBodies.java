@@ -69,7 +69,7 @@ final class JsonBodies {
         return ByteString.copyFromUtf8(string(json));
       }
     } catch (BadValue e) {
-      throw FieldPaths.invalid(path, e.getMessage());
+      throw FieldPaths.invalid(path, String.valueOf(e.getMessage()));
     }
     return BodyTypes.prototype(kind).isPresent()
         ? readMessage(kind, json, path)
@@ -155,11 +155,14 @@ final class JsonBodies {
 
   /** The document on one line; empty if {@code body} is not JSON, or would be read as base64. */
   static Optional<String> asDocument(ByteString body) {
-    CharBuffer json = asJson(body).orElse(null);
-    if (json == null) {
+    if (!body.isValidUtf8()) {
       return Optional.empty();
     }
-    String text = json.toString();
+    String text = body.toStringUtf8();
+    CharBuffer json = CharBuffer.wrap(text.toCharArray());
+    if (!isOneValue(json)) {
+      return Optional.empty();
+    }
     // Few documents need the second parser. An escape could hide the name.
     if ((text.contains(BASE64) || text.contains("\\u")) && wrapped(json).isPresent()) {
       return Optional.empty();

@@ -99,7 +99,7 @@ public final class MessageWriter {
       if (field.optional() && !message.hasField(field.descriptor())) {
         continue;
       }
-      Object value = message.getField(field.descriptor());
+      Object value = get(message, field.descriptor());
       if (value instanceof ByteString body && field.form() == JsonForm.JSON_FORM_BODY) {
         if (!lacksBody(message, keysOnly)) {
           out.writeName(field.name());
@@ -111,6 +111,23 @@ public final class MessageWriter {
       }
     }
     out.writeEndObject();
+  }
+
+  /** Reflection would take a fifth of a list's time. */
+  private static Object get(Message message, FieldDescriptor field) {
+    if (!(message instanceof Fact fact)) {
+      return message.getField(field);
+    }
+    return switch (field.getNumber()) {
+      case Fact.KEY_FIELD_NUMBER -> fact.getKey();
+      case Fact.BODY_FIELD_NUMBER -> fact.getBody();
+      case Fact.CREATE_REVISION_FIELD_NUMBER -> fact.getCreateRevision();
+      case Fact.MOD_REVISION_FIELD_NUMBER -> fact.getModRevision();
+      case Fact.VERSION_FIELD_NUMBER -> fact.getVersion();
+      case Fact.BY_FIELD_NUMBER -> fact.getBy();
+      case Fact.TIME_MILLIS_FIELD_NUMBER -> fact.getTimeMillis();
+      default -> fact.getField(field);
+    };
   }
 
   private static WatchProblem withJsonNames(WatchProblem problem) {
