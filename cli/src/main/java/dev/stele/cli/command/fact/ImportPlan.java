@@ -11,6 +11,9 @@ import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.Page;
+import dev.stele.client.PageOptions;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.RefusedException;
@@ -30,6 +33,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
@@ -173,10 +177,14 @@ final class ImportPlan {
     }
     WriteCheck checks = new WriteCheck(client);
     newPolicies.forEach(checks::expect);
+    Set<String> vacant = vacantKinds();
     Deque<Read> reads = new ArrayDeque<>();
     forEach((key, line) -> {
       if (!line.isLease() && !(line.leased() && accepted.leased())) {
-        reads.add(read(key, line));
+        reads.add(
+            vacant.contains(BodyFormat.kindOf(key))
+                ? new Read(key, line, CompletableFuture.completedFuture(Optional.empty()))
+                : read(key, line));
       }
       if (reads.size() == READS_IN_FLIGHT) {
         compare(reads.remove(), checks, progress);
@@ -186,6 +194,38 @@ final class ImportPlan {
       compare(reads.remove(), checks, progress);
     }
     checks.flush();
+  }
+
+  /** The kinds for which one list shows that none of the file's keys exists. */
+  private Set<String> vacantKinds() {
+    Map<String, String> prefixes = new HashMap<>();
+    for (String key : steps.keySet()) {
+      prefixes.merge(BodyFormat.kindOf(key), parent(key), ImportPlan::commonParent);
+    }
+    prefixes.values().removeIf(prefix -> prefix.isEmpty() || !isVacant(prefix));
+    return prefixes.keySet();
+  }
+
+  private static String parent(String key) {
+    return key.substring(0, key.lastIndexOf('/', key.length() - 2) + 1);
+  }
+
+  private static String commonParent(String one, String other) {
+    return other.startsWith(one) ? one : commonParent(parent(one), other);
+  }
+
+  private boolean isVacant(String prefix) {
+    PageOptions first = PageOptions.defaults().withoutBodies().limit(1);
+    try {
+      Page<byte[]> page = client.facts().raw().page(Selector.prefix(prefix), first).join();
+      return page.facts().isEmpty() && page.next().isEmpty();
+    } catch (CompletionException failed) {
+      // The caller may be allowed to read only the file's keys. Their gets report any other cause.
+      if (failed.getCause() instanceof RefusedException) {
+        return false;
+      }
+      throw failed;
+    }
   }
 
   /** Compares a fact again, after another writer has changed it. */

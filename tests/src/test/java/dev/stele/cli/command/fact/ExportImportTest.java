@@ -477,6 +477,17 @@ final class ExportImportTest {
   }
 
   @Test
+  void anImportFindsAnExistingKeyOutsideTheFolderOfItsFirstKey() {
+    ok(target, "", "kind set folders --type json");
+    String existing = "{\"key\":\"folders/a/c/1\",\"body\":{}}\n";
+    assertThat(ok(target, existing, "import -")).contains("1 created");
+
+    String both = "{\"key\":\"folders/a/b/1\",\"body\":{}}\n" + existing;
+    assertThat(ok(target, both, "import - --dry-run"))
+        .contains("1 created, 0 updated, 1 unchanged");
+  }
+
+  @Test
   void aFileWithOneBadFactChangesNothingAndNamesItsLine() {
     ok(target, "{\"type\":\"object\"}", "kind set strict --type json --schema -");
     String good = "{\"key\":\"strict/a\",\"body\":{}}\n";
