@@ -5,6 +5,7 @@ import dev.stele.client.LeaseRef;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.Map;
 import java.util.function.Function;
@@ -101,9 +102,11 @@ public final class Json {
 
   /** JSON can escape lone surrogates, but UTF-8 would turn them into question marks. */
   private static String escapeLoneSurrogates(String json) {
+    if (new String(json.getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8).equals(json)) {
+      return json;
+    }
     StringBuilder escaped = new StringBuilder(json.length());
-    for (int at = 0; at < json.length(); at = json.offsetByCodePoints(at, 1)) {
-      int point = json.codePointAt(at);
+    for (int point : json.codePoints().toArray()) {
       if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
         escaped.append("\\u").append(Integer.toHexString(point));
       } else {

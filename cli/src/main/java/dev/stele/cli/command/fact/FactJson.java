@@ -66,6 +66,11 @@ public final class FactJson {
   }
 
   ObjectNode fact(Fact<byte[]> fact, boolean withBody) {
+    return origin(fact.by(), fact.time(), withoutOrigin(fact, withBody));
+  }
+
+  /** A fact without its author and time. */
+  public ObjectNode withoutOrigin(Fact<byte[]> fact, boolean withBody) {
     String kind = BodyFormat.kindOf(fact.key().text());
     ObjectNode node = Json.object().put("key", fact.key().text()).put("kind", kind);
     if (withBody) {
@@ -85,7 +90,7 @@ public final class FactJson {
         .put("modRevision", fact.modRevision())
         .put("version", fact.version());
     fact.lease().ifPresent(lease -> node.set("lease", Json.lease(lease)));
-    return origin(fact.by(), fact.time(), node);
+    return node;
   }
 
   /** Adds the author and the time of a change, each if it is known. */

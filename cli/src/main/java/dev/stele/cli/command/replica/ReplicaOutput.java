@@ -221,7 +221,7 @@ interface ReplicaOutput {
      * rewrite all files.
      */
     private static String json(Fact<byte[]> fact) {
-      return Json.write(FACTS.fact(fact).without(List.of(FactJson.BY, FactJson.TIME)));
+      return Json.write(FACTS.withoutOrigin(fact, true));
     }
 
     /** One fact, on one line. */
