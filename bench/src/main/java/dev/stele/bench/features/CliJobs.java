@@ -93,32 +93,12 @@ final class CliJobs {
                     t.id,
                     "--kind",
                     t.stored(t.n).replace("/", ""))),
-        job(
-            "replica to a file",
-            1000,
-            t ->
-                time(
-                    t.list(t.n),
-                    "replica",
-                    "run",
-                    "--once",
-                    "--selector",
-                    t.stored(t.n),
-                    "--to-file",
-                    t.id)),
-        job(
-            "replica to a directory",
-            100,
-            t ->
-                time(
-                    t.list(t.n),
-                    "replica",
-                    "run",
-                    "--once",
-                    "--selector",
-                    t.stored(t.n),
-                    "--to-dir",
-                    t.id)));
+        job("replica to a file", 1000, t -> replicate(t, "--to-file")),
+        job("replica to a directory", 100, t -> replicate(t, "--to-dir")));
+  }
+
+  private void replicate(Trial t, String target) throws Exception {
+    time(t.list(t.n), "replica", "run", "--once", "--selector", t.stored(t.n), target, t.id);
   }
 
   List<Job> leases() {

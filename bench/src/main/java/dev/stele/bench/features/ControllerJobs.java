@@ -36,30 +36,14 @@ record ControllerJobs(StoreClient store) {
 
   List<Job> controllers() {
     return List.of(
-        new Job(
-            "controller with owned facts",
-            50,
-            t ->
-                reconcile(
-                    t.batches(t.n).puts(t.n, WORKERS),
-                    t.n,
-                    controller(t).owns(OWNED, t.id + "/"),
-                    pass -> pass.put(FactKey.of(OWNED, pass.key().name()), Item.of(0)))),
-        new Job(
-            "controller with 32 shards",
-            50,
-            t ->
-                reconcile(
-                    t.batches(t.n).puts(t.n, WORKERS),
-                    t.n,
-                    controller(t).shards(32).owns(OWNED, t.id + "/"),
-                    pass -> pass.put(FactKey.of(OWNED, pass.key().name()), Item.of(0)))),
+        new Job("controller with owned facts", 50, t -> own(t, controller(t))),
+        new Job("controller with 32 shards", 50, t -> own(t, controller(t).shards(32))),
         new Job(
             "controller with 3 children per key",
             50,
             t ->
                 reconcile(
-                    t.batches(t.n).transactions(t.n, 3, WORKERS),
+                    recorded(t).transactions(t.n, 3, WORKERS),
                     t.n,
                     controller(t).children(OWNED),
                     pass -> pass.setChildren(OWNED, children(3)))),
@@ -74,6 +58,19 @@ record ControllerJobs(StoreClient store) {
                     pass -> pass.setChildren(OWNED, children(t.n)))));
   }
 
+  /** The keys are created, and the life of each is recorded before its reconciler may run. */
+  private static Trial recorded(Trial t) throws Exception {
+    return t.batches(t.n).batches(t.n);
+  }
+
+  private void own(Trial t, ControllerBuilder<Item> controller) throws Exception {
+    reconcile(
+        recorded(t).puts(t.n, WORKERS),
+        t.n,
+        controller.owns(OWNED, t.id + "/"),
+        pass -> pass.put(FactKey.of(OWNED, pass.key().name()), Item.of(0)));
+  }
+
   List<Job> lives() {
     return List.of(
         new Job("cleanup of children", 200, t -> cleanUp(t.puts(1).batches(t.n), 1, t.n)),
@@ -85,7 +82,7 @@ record ControllerJobs(StoreClient store) {
             50,
             t ->
                 reconcile(
-                    t.batches(t.n).puts(2 * t.n, WORKERS),
+                    recorded(t).puts(2 * t.n, WORKERS),
                     t.n,
                     controller(t).effects(),
                     pass -> pass.oncePerFact("mail", _ -> {}))),
@@ -104,7 +101,9 @@ record ControllerJobs(StoreClient store) {
             t -> {
               create(t, t.n, controller(t), _ -> {}).controller().close();
               var done = new CountDownLatch(t.n);
+              // The keys, their records, and the lease.
               t.list(t.n)
+                  .list(t.n)
                   .puts(1)
                   .time(() -> {
                     start(t, controller(t), _ -> done.countDown());

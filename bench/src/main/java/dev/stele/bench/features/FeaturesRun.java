@@ -47,11 +47,7 @@ final class FeaturesRun implements AutoCloseable {
             java.watches(),
             java.informers(),
             java.replicas(),
-            java.configurations()));
-    add(
-        "Java",
-        java,
-        List.of(
+            java.configurations(),
             leases.locks(),
             leases.queues(),
             leases.members(),

@@ -137,24 +137,16 @@ record JavaJobs(StoreClient store) implements Plain {
         new Job(
             "list of keys",
             1000,
-            t -> {
-              Selector all = Selector.prefix(t.stored(t.n));
-              ListOptions keys = ListOptions.defaults().withoutBodies();
-              t.list(t.n)
-                  .time(
-                      () -> expect(t.n, store.facts().raw().list(all, keys).join().facts().size()));
-            }),
+            t -> listRaw(t, t.stored(t.n), ListOptions.defaults().withoutBodies())),
         list("list with a filter", ListOptions.defaults().where(TENTH), 10),
         new Job(
             "list in the past",
             500,
             t -> {
-              Selector all = Selector.prefix(t.filled());
+              t.filled();
               ListOptions past = ListOptions.defaults().mode(ReadMode.at(store.lastRevision()));
-              store.facts().deleteAll(all).join();
-              t.list(t.n)
-                  .time(
-                      () -> expect(t.n, store.facts().raw().list(all, past).join().facts().size()));
+              store.facts().deleteAll(Selector.prefix(t.prefix)).join();
+              listRaw(t, t.prefix, past);
             }),
         new Job(
             "history",
@@ -179,6 +171,12 @@ record JavaJobs(StoreClient store) implements Plain {
               SnapshotSaver saver = SnapshotSaver.of(store).kinds(kind(t).name());
               t.list(t.n).time(() -> saver.save(OutputStream.nullOutputStream()));
             }));
+  }
+
+  private void listRaw(Trial t, String prefix, ListOptions options) throws Exception {
+    Selector all = Selector.prefix(prefix);
+    t.list(t.n)
+        .time(() -> expect(t.n, store.facts().raw().list(all, options).join().facts().size()));
   }
 
   private Job list(String name, ListOptions options, int oneOf) {

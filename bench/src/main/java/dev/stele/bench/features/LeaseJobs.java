@@ -57,7 +57,9 @@ record LeaseJobs(StoreClient store) {
             20,
             t -> {
               var all = new CountDownLatch(t.n);
+              // A reader joins the queue, looks for a writer ahead, and leaves.
               t.puts(t.n, t.n)
+                  .gets(t.n, t.n)
                   .puts(t.n, t.n)
                   .time(
                       t.n,
