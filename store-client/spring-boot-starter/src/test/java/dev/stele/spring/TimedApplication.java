@@ -32,6 +32,7 @@ import org.springframework.integration.support.locks.LockRegistry;
  */
 final class TimedApplication {
   private static final String DISCOVERY = "stele.cloud.discovery.enabled=true";
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private final String endpoints;
   private final String name;
@@ -151,7 +152,12 @@ final class TimedApplication {
 
   private void awaitInstances(ConfigurableApplicationContext context) throws InterruptedException {
     DiscoveryClient discovery = context.getBean(DiscoveryClient.class);
+    long deadline = System.nanoTime() + PATIENCE.toNanos();
     while (discovery.getInstances(name).size() < size) {
+      if (System.nanoTime() - deadline > 0) {
+        throw new IllegalStateException(
+            "discovery has fewer than %s instances of %s after %s".formatted(size, name, PATIENCE));
+      }
       Thread.sleep(1);
     }
   }
