@@ -164,7 +164,8 @@ http:
   # STELE_HTTP_LISTEN: host:port to listen on; port 0 picks a free port
   listen: 127.0.0.1:7402
 
-  # Serves the HTTP endpoints over HTTPS only, with tls.cert.
+  # Refuses plain HTTP, also for probes. A node with TLS always serves HTTPS, and accepts
+  # credentials only that way.
   # STELE_HTTP_TLS: true or false
   tls: false
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Scrapes a cluster that enforces authorization. Each node needs http.tls: true, and an http.listen that Prometheus can
+# Scrapes a cluster that enforces authorization. Each node needs TLS, and an http.listen that Prometheus can
 # reach. Prometheus needs a certificate and a role:
 #   stele cert client prometheus
 #   stele auth role set monitor 'read cluster'

@@ -98,7 +98,7 @@ public final class HttpListener implements AutoCloseable {
    * Settings of the HTTP listener.
    *
    * @param port 0 lets the system choose
-   * @param tls whether it serves HTTPS only
+   * @param tls whether it serves HTTPS only. Otherwise a node with certificates serves both schemes
    * @param hosts additional host names that a local caller may use, such as {@code web.hosts}
    * @param likeEtcd whether HTTPS uses the certificates of the etcd listener, as etcd does
    * @param isMetricsUrl whether etcd's flags have opened it, so that only the mode restricts
@@ -218,7 +218,6 @@ public final class HttpListener implements AutoCloseable {
   public int listen(HttpSettings settings) throws IOException {
     Optional<? extends ServerTls> certificates =
         settings.likeEtcd() ? nodeTls.forEtcdClients() : nodeTls.context();
-    Optional<? extends ServerTls> tls = certificates.filter(any -> settings.tls());
     SiteListener listener =
         SiteListener.start(
             HostResolver.SYSTEM.socketAddress(settings.host(), settings.port()),
@@ -227,9 +226,10 @@ public final class HttpListener implements AutoCloseable {
                 false,
                 routes,
                 new PlainText(
-                    tls.isPresent(),
+                    settings.tls() && certificates.isPresent(),
                     new LoopbackGuard(new TrustedHosts(settings.hosts(), cluster)))),
-            new EvictOldest((ChannelInboundHandler) connections.acceptor("http", tls, false)),
+            new EvictOldest(
+                (ChannelInboundHandler) connections.acceptor("http", certificates, false)),
             loop,
             new HttpRuntime(
                 limits(settings),

@@ -365,6 +365,10 @@ final class TokenTest {
             metrics)) {
       String at = "http://127.0.0.1:" + pages.port();
       assertThat(get(client, at + "/version", TOKEN).body()).contains("rotate this one");
+      assertThat(get(client, at + "/livez", "").statusCode()).isEqualTo(200);
+      assertThat(get(client, at.replace("http:", "https:") + "/metrics", TOKEN).statusCode())
+          .as("a node with certificates accepts HTTPS without http.tls")
+          .isEqualTo(200);
     }
   }
 

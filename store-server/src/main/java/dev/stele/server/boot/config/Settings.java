@@ -298,7 +298,10 @@ public final class Settings {
 
   static final Setting<Boolean> HTTP_TLS =
       new Setting<>(
-          "http.tls", flag(), false, "Serves the HTTP endpoints over HTTPS only, with tls.cert.");
+          "http.tls",
+          flag(),
+          false,
+          "Refuses plain HTTP, also for probes. A node with TLS always serves HTTPS, and accepts credentials only that way.");
 
   static final Setting<List<String>> HTTP_ALSO_LISTEN =
       new Setting<>(
