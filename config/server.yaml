@@ -262,7 +262,8 @@ web:
   # STELE_WEB_HOSTS: comma-separated host names without a port, or empty
   hosts: ""
 
-  # The origins of web pages that may call the JSON API from a browser, besides the node's own.
+  # The origins of web pages that may call the JSON API and etcd's gateway from a browser. The
+  # node's own pages can always call the JSON API.
   # STELE_WEB_ORIGINS: comma-separated origins such as https://app.example, or empty
   origins: ""
 

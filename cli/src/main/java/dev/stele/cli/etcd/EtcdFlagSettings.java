@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -39,6 +40,8 @@ final class EtcdFlagSettings {
   private static final String SECRET = "STELE_CLUSTER_SECRET";
   private static final String COMPACTION_INTERVAL = "STELE_COMPACTION_INTERVAL";
   private static final String DATA_DIR = "STELE_NODE_DATA_DIR";
+  private static final Pattern ORIGIN =
+      Pattern.compile("https?://([A-Za-z0-9][A-Za-z0-9.-]*|\\[[0-9A-Fa-f:]+])(:[0-9]{1,5})?");
   private static final long HOUR_MILLIS = 3_600_000;
   private static final long YEAR_SECONDS = 365 * 24 * 3_600;
 
@@ -93,6 +96,7 @@ final class EtcdFlagSettings {
       set("cluster.secret", PeerSchemes.PUBLIC_SECRET);
     }
     hostWhitelist(clients);
+    cors();
     discovery();
     tuning();
     compaction();
@@ -335,6 +339,22 @@ final class EtcdFlagSettings {
       throw EtcdFlags.invalid(flag, "is not supported: remove it, or use https in all client URLs");
     }
     notes.add("--" + flag + " is ignored as in etcd, because all client URLs have https");
+  }
+
+  /** etcd's default, {@code *}, would let any web page use its visitor's access. */
+  private void cors() {
+    List<String> origins = new ArrayList<>();
+    for (String origin : flags.list("cors")) {
+      if (ORIGIN.matcher(origin).matches()) {
+        origins.add(origin);
+      } else {
+        notes.add(
+            "--cors " + origin + " is ignored: name each origin, as in https://app.example:8443");
+      }
+    }
+    if (!origins.isEmpty()) {
+      set("web.origins", join(origins.stream()));
+    }
   }
 
   /** A member without data that ignored discovery would form a cluster of its own. */

@@ -43,7 +43,7 @@ final class EtcdFlags {
           auth-token auth-token-ttl auto-tls peer-auto-tls client-crl-file peer-crl-file
           client-cert-allowed-cn client-cert-allowed-hostname peer-cert-allowed-cn
           peer-cert-allowed-hostname host-whitelist proxy discovery discovery-srv discovery-endpoints
-          enable-grpc-gateway\
+          enable-grpc-gateway cors\
           """);
 
   /** Stele's own flags, which also count beside a configuration file. */
@@ -65,7 +65,7 @@ final class EtcdFlags {
           corrupt-check-time compact-hash-check-time compaction-batch-limit compaction-sleep-interval
           warning-apply-duration warning-unary-request-duration downgrade-check-time
           bootstrap-defrag-threshold-megabytes wait-cluster-ready-timeout snapshot-catch-up-entries
-          bcrypt-cost cors self-signed-cert-validity discovery-fallback discovery-proxy
+          bcrypt-cost self-signed-cert-validity discovery-fallback discovery-proxy
           discovery-dial-timeout discovery-request-timeout discovery-keepalive-time
           discovery-keepalive-timeout proxy-failure-wait proxy-refresh-interval proxy-dial-timeout
           proxy-write-timeout proxy-read-timeout distributed-tracing-address

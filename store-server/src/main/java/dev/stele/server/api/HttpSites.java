@@ -82,6 +82,7 @@ final class HttpSites {
               health,
               settings.hasGateway(),
               settings.hosts(),
+              settings.origins(),
               requests.readers());
     }
     return isPlaintext

@@ -127,7 +127,8 @@ final class PartSettings {
         !etcd.plaintext().isEmpty(),
         etcd.tokenTtl(),
         etcd.gateway(),
-        ownHosts(config));
+        ownHosts(config),
+        config.web().origins());
   }
 
   /** The host names that the operator has given this node. */

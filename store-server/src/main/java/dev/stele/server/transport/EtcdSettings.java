@@ -19,6 +19,7 @@ import java.util.List;
  * @param tokenTtl how long the token of a login may stay unused
  * @param hasGateway whether etcd's JSON gateway is served
  * @param hosts the names under which HTTP clients may call a loopback address
+ * @param origins of the web pages that may call the gateway
  */
 public record EtcdSettings(
     String host,
@@ -31,7 +32,8 @@ public record EtcdSettings(
     boolean hasPlaintext,
     Duration tokenTtl,
     boolean hasGateway,
-    List<String> hosts) {
+    List<String> hosts,
+    List<String> origins) {
   /** etcd's default. */
   public static final Duration TOKEN_TTL = Duration.ofMinutes(5);
 }

@@ -30,6 +30,7 @@ final class TestSite {
             node.server().etcdHealth(),
             true,
             List.of(),
+            List.of(),
             Runnable::run);
     Routes routes =
         etcd.routes()

@@ -125,6 +125,19 @@ final class EtcdFlagsTest {
     assertThat(config.compaction().keepAge()).hasDays(366);
     assertThat(config.compaction().keepBytes()).isEqualTo(4L << 30);
     assertThat(config.compaction().keepRevisions()).isZero();
+    assertThat(config.compaction().interval()).as("what etcd clients cannot drop").hasHours(1);
+  }
+
+  @Test
+  void corsAdmitsOnlyTheOriginsThatItNames() throws Exception {
+    LoadedConfig named = load("--cors https://app.test:8443,http://b.test:80", Map.of());
+    assertThat(named.config().web().origins())
+        .containsExactly("https://app.test:8443", "http://b.test:80");
+    assertThat(named.warnings()).noneMatch(warning -> warning.contains("--cors"));
+
+    LoadedConfig any = load("--cors *", Map.of());
+    assertThat(any.config().web().origins()).isEmpty();
+    assertThat(any.warnings()).anyMatch(warning -> warning.startsWith("--cors * is ignored"));
   }
 
   @Test

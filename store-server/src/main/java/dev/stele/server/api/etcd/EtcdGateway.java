@@ -44,6 +44,7 @@ public final class EtcdGateway {
    * @param rpcs from {@link EtcdServices#all}
    * @param obstacle why the node is not ready; empty if it is
    * @param hosts the names of this node, besides those of the cluster
+   * @param origins of the web pages that may call
    * @param readers threads that may block
    */
   public static Site site(
@@ -53,6 +54,7 @@ public final class EtcdGateway {
       Route.Resource health,
       boolean hasGateway,
       List<String> hosts,
+      List<String> origins,
       Executor readers) {
     EtcdGateway gateway = new EtcdGateway(obstacle);
     if (hasGateway) {
@@ -68,7 +70,7 @@ public final class EtcdGateway {
         rpcs,
         true,
         gateway.routes,
-        new GatewayDialect(new LoopbackGuard(new TrustedHosts(hosts, context.cluster()))),
+        new GatewayDialect(new LoopbackGuard(new TrustedHosts(hosts, context.cluster())), origins),
         // Go's client spreads its calls over all endpoints that it is connected to, and never
         // retries a write.
         () -> !context.alarms().isRaised(Alarm.CORRUPT));

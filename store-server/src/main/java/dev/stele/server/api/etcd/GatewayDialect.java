@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.etcd;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.stele.server.core.model.Bytes;
@@ -22,6 +23,7 @@ import java.io.OutputStreamWriter;
 import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -57,10 +59,15 @@ final class GatewayDialect implements JsonDialect {
   private static final Metadata.Key<String> TRACEPARENT = key("traceparent");
 
   private static final String BEARER = "Bearer ";
+  private static final Reply PREFLIGHT = new Reply(200, Map.of(), Bytes.EMPTY);
 
   private final LoopbackGuard loopback;
 
-  GatewayDialect(LoopbackGuard loopback) {
+  /** The setting {@code web.origins}. */
+  private final List<String> origins;
+
+  GatewayDialect(LoopbackGuard loopback, List<String> origins) {
+    this.origins = origins;
     this.loopback = loopback;
   }
 
@@ -71,8 +78,11 @@ final class GatewayDialect implements JsonDialect {
   /** Browsers send Origin with every POST, and only a POST reaches the store. */
   @Override
   public Optional<Reply> check(RequestHead head) {
+    if (listedOrigin(head).isPresent()) {
+      return Optional.of(PREFLIGHT).filter(_ -> head.method().equals("OPTIONS"));
+    }
     return head.header("origin")
-        .map(origin -> "web pages may not call etcd.listen: remove the Origin header")
+        .map(_ -> "this web page may not call etcd.listen: add its origin to web.origins or --cors")
         .or(() -> loopback.refusal(head))
         .map(why ->
             error(Status.PERMISSION_DENIED.withDescription("stele: " + why), new Metadata()));
@@ -80,7 +90,20 @@ final class GatewayDialect implements JsonDialect {
 
   @Override
   public Map<String, String> responseHeaders(RequestHead head) {
-    return Map.of("x-content-type-options", "nosniff");
+    return listedOrigin(head)
+        .map(origin ->
+            Map.of(
+                "x-content-type-options", "nosniff",
+                "access-control-allow-origin", origin,
+                "access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE",
+                "access-control-allow-headers", "accept, content-type, authorization",
+                "vary", "origin"))
+        .orElse(Map.of("x-content-type-options", "nosniff"));
+  }
+
+  private Optional<String> listedOrigin(RequestHead head) {
+    return head.header("origin")
+        .filter(page -> origins.stream().anyMatch(listed -> Ascii.equalsIgnoreCase(listed, page)));
   }
 
   @Override

@@ -448,8 +448,8 @@ public final class Settings {
           "web.origins",
           list(URL, "origins such as https://app.example"),
           List.of(),
-          "The origins of web pages that may call the JSON API from a browser, besides the"
-              + " node's own.");
+          "The origins of web pages that may call the JSON API and etcd's gateway from a browser."
+              + " The node's own pages can always call the JSON API.");
 
   static final Setting<NodeTls.Mode> TLS_MODE =
       new Setting<>(

@@ -64,6 +64,8 @@ final class EtcdGatewayTest {
                 LocalCluster.FREE_PORT,
                 "web.listen",
                 LocalCluster.FREE_PORT,
+                "web.origins",
+                "https://app.test:8443",
                 "etcd.cert",
                 files.resolve("server.crt").toString(),
                 "etcd.key",
@@ -247,6 +249,34 @@ final class EtcdGatewayTest {
     assertThat(send(client, post("/v3/kv/put", put).header("Origin", "null"))).startsWith("403");
     assertThat(send(client, at("/v3/kv/put"))).startsWith("405");
     assertThat(send(client, post("/v3/kv/range", put))).startsWith("200").doesNotContain("kvs");
+  }
+
+  /** The statuses and headers are those of etcd 3.5 with {@code --cors}. */
+  @Test
+  void onlyAListedOriginMayCall() throws Exception {
+    String listed = "https://app.test:8443";
+    for (HttpRequest.Builder request :
+        List.of(
+            at("/v3/kv/range").method("OPTIONS", HttpRequest.BodyPublishers.noBody()),
+            post("/v3/kv/range", "{'key':'eA=='}"),
+            at("/version"))) {
+      HttpResponse<Void> allowed = fromPage(listed, request);
+      assertThat(allowed.statusCode()).isEqualTo(200);
+      assertThat(allowed.headers().map())
+          .containsEntry("access-control-allow-origin", List.of(listed))
+          .containsEntry("access-control-allow-methods", List.of("POST, GET, OPTIONS, PUT, DELETE"))
+          .containsEntry(
+              "access-control-allow-headers", List.of("accept, content-type, authorization"));
+      HttpResponse<Void> refused = fromPage("https://app.test", request);
+      assertThat(refused.statusCode()).isEqualTo(403);
+      assertThat(refused.headers().map()).doesNotContainKey("access-control-allow-origin");
+    }
+  }
+
+  private static HttpResponse<Void> fromPage(String origin, HttpRequest.Builder request)
+      throws Exception {
+    return client.send(
+        request.setHeader("Origin", origin).build(), HttpResponse.BodyHandlers.discarding());
   }
 
   @Test
