@@ -362,12 +362,14 @@ storage:
 # History retention. The leader's settings apply.
 compaction:
   # How long history is kept for reads and watches, counted from the node's start. 0s: no age limit.
+  # With etcd.listen, and unless this or keep-revisions is set, the defaults are those of etcd's
+  # clients: keep-age 8784h, keep-revisions 0, follow-etcd true and interval 1h.
   # STELE_COMPACTION_KEEP_AGE: a duration from 0s to 8784h
-  keep-age: 1h
+  # keep-age: 1h
 
   # How many revisions of history are kept, whatever their age. 0: no limit.
   # STELE_COMPACTION_KEEP_REVISIONS: an integer from 0 to 999999999
-  keep-revisions: 1000000
+  # keep-revisions: 1000000
 
   # The most disk space for readable history. Beyond it, the oldest revisions are compacted. 0B: no
   # size limit. Has no effect if keep-age and keep-revisions are both 0, which turns automatic
@@ -375,14 +377,15 @@ compaction:
   # STELE_COMPACTION_KEEP_SIZE: a size from 0B to 1024GiB
   keep-size: 4GiB
 
-  # How often keep-age and keep-revisions are applied. 0s: as soon as history exceeds them.
+  # How often keep-age and keep-revisions are applied, and how much recent history follow-etcd
+  # spares. 0s: history is compacted as soon as possible.
   # STELE_COMPACTION_INTERVAL: a duration from 0s to 1h
-  interval: 0s
+  # interval: 0s
 
   # If true, a compaction by an etcd client also drops that history for native readers and watchers,
   # and frees its disk space. If false, it only hides the history from etcd clients.
   # STELE_COMPACTION_FOLLOW_ETCD: true or false
-  follow-etcd: false
+  # follow-etcd: false
 
 # Rate limits for member reports. The leader's settings apply.
 members:

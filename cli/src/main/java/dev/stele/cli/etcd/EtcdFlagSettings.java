@@ -403,23 +403,12 @@ final class EtcdFlagSettings {
     }
   }
 
-  /** Without a retention etcd keeps all history, and Stele as much as its size limit allows. */
+  /** Without a retention, {@code etcd.listen} implies the settings that are closest to etcd. */
   private void compaction() {
     String flag = "auto-compaction-retention";
     boolean isPeriodic =
         flags.choice("auto-compaction-mode", "periodic", "revision").equals("periodic");
     boolean isUnset = flags.get(flag, "0").matches("[0.]+([a-z]+[0.]+)*[a-z]*");
-    // An explicit retention promises history for `stele revert`, whatever etcd clients compact.
-    boolean follows =
-        isUnset
-            && !environment.containsKey("STELE_COMPACTION_KEEP_AGE")
-            && !environment.containsKey("STELE_COMPACTION_KEEP_REVISIONS");
-    environment.putIfAbsent("STELE_COMPACTION_FOLLOW_ETCD", Boolean.toString(follows));
-    if (follows) {
-      // Without any limit by age or revisions, the size limit would not apply either.
-      set("compaction.keep-age", CompactionPolicy.AGE_MAX.toHours() + "h");
-      set("compaction.keep-revisions", 0);
-    }
     if (isUnset) {
       flags
           .get(flag)

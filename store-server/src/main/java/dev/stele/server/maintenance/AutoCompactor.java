@@ -8,14 +8,13 @@ import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.maintenance.RevisionAges.Note;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -37,15 +36,6 @@ public final class AutoCompactor implements LeaderTask {
   /** The shortest time between two proposals. */
   static final Duration PAUSE = Duration.ofSeconds(5);
 
-  /**
-   * The number of records per retention period. History is kept longer by at most one such fraction
-   * of the period.
-   */
-  static final int NOTES = 128;
-
-  /** The shortest time between two records. */
-  static final Duration NOTE_PAUSE = Duration.ofSeconds(1);
-
   /** The longest time for which open lists defer a compaction. */
   static final Duration DEFERRAL_MAX = Duration.ofHours(1);
 
@@ -60,14 +50,15 @@ public final class AutoCompactor implements LeaderTask {
   private final BooleanSupplier diskIsLow;
   private final LongSupplier oldestListed;
   private final TaskMeters meters;
-  private final long notePauseNanos;
   private final AtomicBoolean proposing = new AtomicBoolean();
 
   /** Whether the last proposal failed and was logged. */
   private final AtomicBoolean failing = new AtomicBoolean();
 
-  /** Oldest first. Only the first one may be older than the retention period. */
-  private final Deque<Note> notes = new ArrayDeque<>(NOTES + 2);
+  private final RevisionAges retained;
+
+  /** The history that the compactions of etcd clients do not drop yet. */
+  private final RevisionAges spared;
 
   private long dueNanos;
 
@@ -104,8 +95,8 @@ public final class AutoCompactor implements LeaderTask {
     this.oldestListed = oldestListed;
     this.ticker = ticker;
     this.meters = new TaskMeters(registry, "history");
-    this.notePauseNanos =
-        Math.max(NOTE_PAUSE.toNanos(), policy.keepAge().dividedBy(NOTES).toNanos());
+    this.retained = new RevisionAges(policy.keepAge());
+    this.spared = new RevisionAges(policy.interval());
     this.dueNanos = ticker.nanos();
     this.measureNanos = dueNanos;
     this.retentionNanos = dueNanos;
@@ -120,21 +111,24 @@ public final class AutoCompactor implements LeaderTask {
   public Step maintain(OptionalLong term) {
     long now = ticker.nanos();
     StoreMeta standing = meta.get();
-    if (!policy.keepAge().isZero()) {
-      note(now, standing.revision());
-    }
+    retained.note(now, standing.revision());
+    spared.note(now, standing.revision());
     if (now - dueNanos < 0 || proposing.get() || term.isEmpty()) {
       return Step.NONE;
     }
     long floor = 0;
     if (now - retentionNanos >= policy.interval().toNanos()) {
       retentionNanos = now;
-      floor = Math.max(byAge(now), byCount(standing.revision()));
+      floor = Math.max(retained.atStart(now), byCount(standing.revision()));
     }
     if (policy.followsEtcd()) {
       // etcd clients may watch from their compact revision, which must be above the store's
       // compaction revision.
-      floor = Math.max(floor, standing.etcdCompacted() - 1);
+      long followed = standing.etcdCompacted() - 1;
+      floor =
+          Math.max(
+              floor,
+              policy.interval().isZero() ? followed : Math.min(followed, spared.atStart(now)));
     }
     floor = sparingLists(floor, standing.floor(), now);
     if (policy.limitsSize() && now - measureNanos >= 0) {
@@ -183,28 +177,6 @@ public final class AutoCompactor implements LeaderTask {
     }
     boolean isOverdue = now - deferred.nanos() >= DEFERRAL_MAX.toNanos();
     return isOverdue ? Math.max(listed, deferred.revision()) : listed;
-  }
-
-  private void note(long now, long revision) {
-    if (notes.isEmpty() || now - notes.getLast().nanos() >= notePauseNanos) {
-      notes.addLast(new Note(now, revision));
-    }
-    while (notes.size() > 1 && isOld(second(), now)) {
-      notes.removeFirst();
-    }
-  }
-
-  private Note second() {
-    return notes.stream().skip(1).findFirst().orElseThrow();
-  }
-
-  private boolean isOld(Note note, long now) {
-    return now - note.nanos() >= policy.keepAge().toNanos();
-  }
-
-  /** The revision at the start of the retention period. 0 if it is not known. */
-  private long byAge(long now) {
-    return !notes.isEmpty() && isOld(notes.getFirst(), now) ? notes.getFirst().revision() : 0;
   }
 
   private long byCount(long revision) {
@@ -274,8 +246,6 @@ public final class AutoCompactor implements LeaderTask {
 
   /** The number of records, for tests of the limit. */
   int notes() {
-    return notes.size();
+    return retained.size();
   }
-
-  private record Note(long nanos, long revision) {}
 }

@@ -12,7 +12,8 @@ import java.util.Locale;
  *     number
  * @param keepBytes the most disk space for readable history; 0 for no limit by size
  * @param followsEtcd whether history is also compacted as far as etcd clients have compacted it
- * @param interval how often the limits by age and number are applied; zero for continuously
+ * @param interval how often the limits by age and number are applied, and how much recent history
+ *     the compactions of etcd clients leave; zero for continuously, and none
  */
 public record CompactionPolicy(
     Duration keepAge, long keepRevisions, long keepBytes, boolean followsEtcd, Duration interval) {

@@ -106,6 +106,23 @@ final class AutoCompactorTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"300, 200", "150, 149"})
+  void anEtcdCompactionSparesTheHistoryOfTheLastInterval(long compacted, long floor) {
+    AutoCompactor compactor =
+        start(new CompactionPolicy(CompactionPolicy.AGE_MAX, 0, 0, true, HOUR));
+    revision(200);
+    maintain(compactor);
+    revision(500);
+    meta = meta.withFeatureLevel(FeatureLevels.ETCD).withEtcdCompacted(compacted);
+    ticker.advanceMillis(HOUR.toMillis() - 1);
+    maintain(compactor);
+    assertThat(proposed).isEmpty();
+    ticker.advanceMillis(1);
+    maintain(compactor);
+    assertThat(proposed).containsExactly(new CallerCommand(Principal.STORE, new Compact(floor)));
+  }
+
+  @ParameterizedTest
   @CsvSource({"4, stele-etcd, 6", "4, config, 7", "3, stele-etcd, 7"})
   void etcdClientsCanAlwaysWatchFromTheCurrentRevision(int level, String kind, long floor) {
     AutoCompactor compactor = start(HOUR, 0);
@@ -217,7 +234,7 @@ final class AutoCompactorTest {
       revision(i);
       maintain(compactor);
       ticker.advanceMillis(200);
-      assertThat(compactor.notes()).isLessThanOrEqualTo(AutoCompactor.NOTES + 2);
+      assertThat(compactor.notes()).isLessThanOrEqualTo(RevisionAges.NOTES + 2);
     }
     ready = true;
     maintain(compactor);

@@ -4,6 +4,7 @@ package dev.stele.server.boot.config;
 import dev.stele.server.boot.config.ConfigFile.Assigned;
 import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.core.kind.KindPolicy;
+import dev.stele.server.maintenance.CompactionPolicy;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -62,6 +63,7 @@ public final class ConfigLoader {
     loader.environment(sources.environment());
     sources.overrides().forEach(loader::override);
     loader.implyTls();
+    loader.implyEtcdRetention();
     return loader.finish(regular);
   }
 
@@ -75,6 +77,32 @@ public final class ConfigLoader {
             Settings.TLS_MODE.name(), new Assigned("require", "implied by " + file, false));
       }
     }
+  }
+
+  /**
+   * etcd's clients expect history until they compact it: a quiet watch resumes from its last event.
+   * Kubernetes compacts every five minutes, so an hour is spared for reverts and native watchers.
+   */
+  private void implyEtcdRetention() {
+    Assigned listen = assigned.get(Settings.ETCD_LISTEN.name());
+    if (listen == null
+        || listen.text().isBlank()
+        || assigned.containsKey(Settings.COMPACTION_KEEP_AGE.name())
+        || assigned.containsKey(Settings.COMPACTION_KEEP_REVISIONS.name())) {
+      return;
+    }
+    // Without any limit by age or revisions, the size limit would not apply either.
+    implyByEtcd(Settings.COMPACTION_KEEP_AGE, CompactionPolicy.AGE_MAX.toHours() + "h");
+    implyByEtcd(Settings.COMPACTION_KEEP_REVISIONS, "0");
+    if (!assigned.containsKey(Settings.COMPACTION_FOLLOW_ETCD.name())) {
+      implyByEtcd(Settings.COMPACTION_FOLLOW_ETCD, "true");
+      implyByEtcd(Settings.COMPACTION_INTERVAL, "1h");
+    }
+  }
+
+  private void implyByEtcd(Setting<?> setting, String text) {
+    assigned.putIfAbsent(
+        setting.name(), new Assigned(text, "implied by " + Settings.ETCD_LISTEN, false));
   }
 
   /** A pipe has no directory, so relative paths in it start at the working directory. */

@@ -593,7 +593,9 @@ public final class Settings {
           duration(Duration.ZERO, CompactionPolicy.AGE_MAX),
           COMPACTION.keepAge(),
           "How long history is kept for reads and watches, counted from the node's start."
-              + " 0s: no age limit.");
+              + " 0s: no age limit. With etcd.listen, and unless this or keep-revisions is set, the"
+              + " defaults are those of etcd's clients: keep-age 8784h, keep-revisions 0, follow-etcd"
+              + " true and interval 1h.");
 
   static final Setting<Integer> COMPACTION_KEEP_REVISIONS =
       new Setting<>(
@@ -617,7 +619,7 @@ public final class Settings {
           "compaction.interval",
           duration(Duration.ZERO, Duration.ofHours(1)),
           COMPACTION.interval(),
-          "How often keep-age and keep-revisions are applied. 0s: as soon as history exceeds them.");
+          "How often keep-age and keep-revisions are applied, and how much recent history follow-etcd spares. 0s: history is compacted as soon as possible.");
 
   static final Setting<Boolean> COMPACTION_FOLLOW_ETCD =
       new Setting<>(

@@ -582,7 +582,8 @@ public record StoreConfig(
    * @param keepRevisions 0: no limit on the number of revisions
    * @param keepBytes 0: no size limit
    * @param followEtcd whether the compactions of etcd clients also drop history
-   * @param interval how often the age and revision limits are applied; zero: continuously
+   * @param interval how often the age and revision limits are applied, and how much recent history
+   *     {@code followEtcd} spares; zero: continuously, and none
    */
   public record Compaction(
       Duration keepAge, int keepRevisions, long keepBytes, boolean followEtcd, Duration interval) {

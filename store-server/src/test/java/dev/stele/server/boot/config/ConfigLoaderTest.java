@@ -36,8 +36,15 @@ final class ConfigLoaderTest {
     LoadedConfig shipped = ConfigLoader.load(ConfigSources.none().withFile(SHIPPED));
     assertThat(shipped.config()).isEqualTo(StoreConfig.defaults());
     assertThat(shipped.values())
-        .filteredOn(value -> !value.key().equals("tls.mode"))
-        .allMatch(value -> value.origin().startsWith(SHIPPED + " line "));
+        .filteredOn(value -> !value.origin().startsWith(SHIPPED + " line "))
+        .map(LoadedConfig.Effective::key)
+        .as("the keys whose defaults depend on other keys")
+        .containsExactly(
+            "tls.mode",
+            "compaction.keep-age",
+            "compaction.keep-revisions",
+            "compaction.interval",
+            "compaction.follow-etcd");
   }
 
   @Test

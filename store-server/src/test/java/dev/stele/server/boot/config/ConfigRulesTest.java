@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.stele.server.common.AnonymousCallers;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -100,6 +101,28 @@ final class ConfigRulesTest {
         .hasSize(2)
         .allMatch(problem -> problem.contains("must be set, because tls.mode is \"require\""));
     assertThat(problems("tls.ca", "ca.crt", "tls.mode", "off")).isEmpty();
+  }
+
+  @Test
+  void anEtcdListenerImpliesEtcdsRetentionUnlessOneIsSet() {
+    Duration hour = Duration.ofHours(1);
+    Duration year = Duration.ofDays(366);
+    assertThat(retention("etcd.listen", "")).containsExactly(hour, 1_000_000, false, Duration.ZERO);
+    assertThat(retention("log.level", "info")).containsExactly(year, 0, true, hour);
+    assertThat(retention("compaction.follow-etcd", "true"))
+        .containsExactly(year, 0, true, Duration.ZERO);
+    assertThat(retention("compaction.keep-age", "1h"))
+        .containsExactly(hour, 1_000_000, false, Duration.ZERO);
+    assertThat(retention("compaction.keep-revisions", "7"))
+        .containsExactly(hour, 7, false, Duration.ZERO);
+  }
+
+  /** Of a node with an etcd listener and one more setting. */
+  private static List<Object> retention(String key, String value) {
+    Map<String, String> settings = new HashMap<>(Map.of("etcd.listen", "127.0.0.1:2379"));
+    settings.put(key, value);
+    StoreConfig.Compaction kept = StoreConfig.of(settings).compaction();
+    return List.of(kept.keepAge(), kept.keepRevisions(), kept.followEtcd(), kept.interval());
   }
 
   @Test

@@ -2,9 +2,19 @@
 package dev.stele.server.boot.config;
 
 import dev.stele.server.port.NodeAddress;
+import java.util.Set;
 
 /** Writes the default configuration file, from the table of keys. */
 final class DefaultFile {
+  /** Their defaults depend on other keys, so the file leaves them unset. */
+  private static final Set<Setting<?>> IMPLIED =
+      Set.of(
+          Settings.TLS_MODE,
+          Settings.COMPACTION_KEEP_AGE,
+          Settings.COMPACTION_KEEP_REVISIONS,
+          Settings.COMPACTION_FOLLOW_ETCD,
+          Settings.COMPACTION_INTERVAL);
+
   private static final int WIDTH = 100;
 
   private static final String HEAD =
@@ -39,8 +49,7 @@ final class DefaultFile {
     String indent = key.equals(setting.name()) ? "" : "  ";
     comment(text, indent, setting.doc());
     comment(text, indent, setting.environmentVariable() + ": " + setting.accepts());
-    // Its default depends on other keys.
-    text.append(indent).append(setting == Settings.TLS_MODE ? "# " : "").append(key).append(':');
+    text.append(indent).append(IMPLIED.contains(setting) ? "# " : "").append(key).append(':');
     if (setting == Settings.CLUSTER_NODES) {
       text.append('\n');
       Settings.CLUSTER_NODES.defaultValue().forEach(node -> node(text, node));
