@@ -154,20 +154,20 @@ final class ShardedControllerTest {
   }
 
   @Test
-  void anotherCountIsRefusedUntilTheOldProcessesHaveStopped() throws Exception {
-    // If a pause ended the lease, a refused process would take over.
+  void anotherCountStandsByUntilTheOldProcessesHaveStopped() throws Exception {
+    // If a pause ended the lease, a waiting process would take over.
     Duration ttl = Duration.ofSeconds(8);
     Controller plain = process("count").ttl(ttl).start(pass -> Next.done());
     until(() -> plain.status().election().state() == ElectorState.LEADING);
     Controller four = process("count").ttl(ttl).shards(4).start(pass -> Next.done());
-    assertRefused(four, "runs it without shards");
+    assertStandsBy(four, "runs it without shards");
 
     plain.close();
     until(() -> shards(four).owned().size() == 4);
     Controller eight = process("count").ttl(ttl).shards(8).start(pass -> Next.done());
     Controller none = process("count").ttl(ttl).start(pass -> Next.done());
-    assertRefused(eight, "cannot run with 8 shards: it runs with 4 shards elsewhere");
-    assertRefused(none, "cannot run without shards: it runs with 4 shards elsewhere");
+    assertStandsBy(eight, "cannot run with 8 shards: it runs with 4 shards elsewhere");
+    assertStandsBy(none, "cannot run without shards: it runs with 4 shards elsewhere");
 
     none.close();
     four.close();
@@ -175,10 +175,12 @@ final class ShardedControllerTest {
     assertThat(eight.status().problems()).isEmpty();
   }
 
-  private static void assertRefused(Controller controller, String why) {
+  /** A rolling deployment stops an old process only once a new process is ready. */
+  private static void assertStandsBy(Controller controller, String why) {
     until(() -> controller.status().problems().toString().contains(why));
-    assertThatThrownBy(() -> controller.awaitReady(Duration.ZERO))
-        .hasMessageContainingAll(why, "To change the count, stop all processes");
+    controller.awaitReady(MAX_WAIT);
+    assertThat(controller.status().problems().toString()).contains(why);
+    assertThat(controller.status().election().state()).isNotEqualTo(ElectorState.LEADING);
   }
 
   @Test

@@ -228,8 +228,9 @@ public interface ControllerBuilder<T> {
    * {@linkplain Pass#token fencing tokens} of different shards cannot be compared. The shards of a
    * process share its cache and its {@link #workers}.
    *
-   * <p>Every process must use the same count. One with another count, or none, is not ready, and
-   * its status says why. It starts when all processes with the old count have stopped.
+   * <p>The count can change in a rolling deployment. A process with another count, or none, is a
+   * ready standby that lists a problem. It starts one TTL after the last process with the old count
+   * has stopped.
    *
    * <p>The count is stored in the lease {@code controllers/NAME}, which the processes renew
    * together, and which ends one TTL after the last has stopped. {@code workers} and {@code ttl}

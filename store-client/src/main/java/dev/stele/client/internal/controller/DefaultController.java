@@ -377,7 +377,7 @@ final class DefaultController<T> extends Component implements Controller {
 
     @Override
     public boolean isReady() {
-      return campaign.isReady() && (leads() || (countChecked && refusal().isEmpty()));
+      return campaign.isReady() && (leads() || countChecked);
     }
 
     @Override

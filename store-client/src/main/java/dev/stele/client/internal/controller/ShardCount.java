@@ -61,8 +61,7 @@ final class ShardCount {
     steps.failed(
         step,
         (sharded ? "it runs with " + holder + " elsewhere" : holder + " runs it without shards")
-            + ". Give every process the same shard count. To change the count, stop all processes"
-            + " that have the old one; this process starts when their lease "
+            + ". This process stands by until those processes have stopped, and their lease "
             + lease
             + " has ended");
   }

@@ -67,6 +67,10 @@ final class Sharded implements DefaultController.Runs {
   private volatile @Nullable CompletableFuture<@Nullable Void> membership;
   private volatile @Nullable Problem withdrawal;
   private volatile boolean closing;
+
+  /** Whether processes with another count have kept this one out, and it has not begun since. */
+  private volatile boolean standsBy;
+
   private Set<Integer> wanted = Set.of();
   private boolean joining;
   private int stuckTicks;
@@ -173,6 +177,7 @@ final class Sharded implements DefaultController.Runs {
           } else if (!closing) {
             steps.failed(JOIN, ApplicationCode.unwrap(failure));
           }
+          standsBy = failure == null && (standsBy || lease.isEmpty());
           joined(failure == null ? lease.orElse(null) : null);
         });
   }
@@ -286,6 +291,7 @@ final class Sharded implements DefaultController.Runs {
     public CompletableFuture<?> begin(Term term) {
       CompletableFuture<@Nullable Void> over = new ClientFuture<>();
       membership = over;
+      standsBy = false;
       rebalance();
       return over;
     }
@@ -420,7 +426,10 @@ final class Sharded implements DefaultController.Runs {
 
   @Override
   public boolean isReady() {
-    return membership != null && member.isReady();
+    // A rolling deployment stops the processes with the old count only once this one is ready.
+    return standsBy
+        ? !closing && obstacle().isEmpty() && (group == null || member.problems().isEmpty())
+        : membership != null && member.isReady();
   }
 
   @Override
