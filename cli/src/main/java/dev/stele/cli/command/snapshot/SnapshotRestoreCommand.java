@@ -251,6 +251,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
     }
     String saved = restored.authMode().get();
     String mode = floor.isAbove(saved) ? floor.mode() : saved;
+    // The node may start with other settings, as an embedded node does.
     boolean shut = mode.equals("enforce") && node.tls().mode() == NodeTls.Mode.OFF;
     return Optional.of(
         String.format(
@@ -259,10 +260,7 @@ public final class SnapshotRestoreCommand extends OutputCommand {
                 + " are back: revoke them again before clients connect.",
             restored.meta().usage().facts(KindNames.AUTH),
             mode,
-            shut
-                ? "; no caller can authenticate while tls.mode is off, so all requests are"
-                    + " rejected"
-                : ""));
+            shut ? "; callers can authenticate only at a node that runs with TLS" : ""));
   }
 
   private static String json(StoreConfig node, Restored restored) {

@@ -240,7 +240,7 @@ final class SnapshotCommandsTest {
     assertThat(cli.run("snapshot", "restore", "a.snapshot", "--data", "data").out())
         .contains(
             """
-            permissions: 1, mode enforce; no caller can authenticate while tls.mode is off, so all requests are rejected
+            permissions: 1, mode enforce; callers can authenticate only at a node that runs with TLS
             Permissions that were revoked after the snapshot are back: revoke them again before clients connect.
             """);
   }
