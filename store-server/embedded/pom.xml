@@ -193,6 +193,11 @@
                   <shadedPattern>${inside}.org.slf4j</shadedPattern>
                 </relocation>
                 <relocation>
+                  <!-- This system property names a provider for the application's SLF4J. -->
+                  <pattern>slf4j.provider</pattern>
+                  <shadedPattern>${inside}.slf4j.provider</shadedPattern>
+                </relocation>
+                <relocation>
                   <pattern>org.yaml</pattern>
                   <shadedPattern>${inside}.org.yaml</shadedPattern>
                 </relocation>

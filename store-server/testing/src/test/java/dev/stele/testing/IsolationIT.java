@@ -61,6 +61,8 @@ final class IsolationIT {
   void aSecureClusterRunsBesideOldProtobufGrpcAndSlf4j(@TempDir Path temp) throws Exception {
     assertThat(runApplication(temp, "target/application/*"))
         .contains(DONE)
+        .as("what SLF4J itself reports")
+        .doesNotContain("SLF4J(W)", "SLF4J(E)")
         .as("the system properties of the application's own Netty")
         .doesNotContain(PROPERTY + "io.netty.")
         .contains(PROPERTY + "dev.stele.embedded.inside.io.netty.jfr.enabled");
@@ -92,6 +94,8 @@ final class IsolationIT {
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
                 "-XX:+UseSerialGC",
+                // For the application's SLF4J, not for the copy inside the node.
+                "-Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider",
                 "-cp",
                 String.join(File.pathSeparator, classPath),
                 Application.class.getName())
