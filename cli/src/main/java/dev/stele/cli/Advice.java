@@ -66,7 +66,9 @@ final class Advice {
     if (cause == ErrorCause.TIME_UNAVAILABLE) {
       return Optional.of("Choose a later time; see docs/operations/compaction.md.");
     }
-
+    if (cause == ErrorCause.FACT_BOUND) {
+      return Optional.of("Use 'stele put' with --lease or --no-lease, or \"lease\" in a txn.");
+    }
     if (reason == Reason.COMPACTED && arguments.contains("--at")) {
       return Optional.of(step(reason));
     }

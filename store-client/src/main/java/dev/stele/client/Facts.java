@@ -51,7 +51,11 @@ import java.util.function.Function;
  */
 public interface Facts {
 
-  /** Writes a fact, whether it exists or not. */
+  /**
+   * Writes a fact, whether it exists or not. From feature level 9, this fails for a fact that is
+   * bound to a lease: call {@link #update}, or pass {@link PutOptions#boundTo} or {@link
+   * PutOptions#unbound}.
+   */
   default <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body) {
     return put(key, body, PutOptions.none());
   }

@@ -10,14 +10,19 @@ import java.util.Optional;
  * ones.
  */
 public sealed interface Operation {
-  /** Writes a fact. */
+  /** Writes a fact. From feature level 9, the transaction fails if the fact is bound to a lease. */
   static <T> Operation put(FactKey<T> key, T body) {
-    return new Put(key, Bodies.encode(key.kind(), body), Optional.empty());
+    return new Put(key, Bodies.encode(key.kind(), body), Optional.empty(), false);
   }
 
   /** Writes a fact and binds it to a lease, which must be held. */
   static <T> Operation put(FactKey<T> key, T body, LeaseRef lease) {
-    return new Put(key, Bodies.encode(key.kind(), body), Optional.of(lease));
+    return new Put(key, Bodies.encode(key.kind(), body), Optional.of(lease), false);
+  }
+
+  /** Writes a fact and unbinds it, if it is bound, so that it outlives its lease. */
+  static <T> Operation putUnbound(FactKey<T> key, T body) {
+    return new Put(key, Bodies.encode(key.kind(), body), Optional.empty(), true);
   }
 
   /** Deletes one fact, if it exists. */
@@ -53,11 +58,13 @@ public sealed interface Operation {
     private final FactKey<?> key;
     private final byte[] body;
     private final Optional<LeaseRef> lease;
+    private final boolean unbinds;
 
-    private Put(FactKey<?> key, byte[] body, Optional<LeaseRef> lease) {
+    private Put(FactKey<?> key, byte[] body, Optional<LeaseRef> lease, boolean unbinds) {
       this.key = Objects.requireNonNull(key, "key");
       this.body = body;
       this.lease = lease;
+      this.unbinds = unbinds;
     }
 
     public FactKey<?> key() {
@@ -71,6 +78,11 @@ public sealed interface Operation {
 
     public Optional<LeaseRef> lease() {
       return lease;
+    }
+
+    /** See {@link Operation#putUnbound}. */
+    public boolean unbinds() {
+      return unbinds;
     }
   }
 

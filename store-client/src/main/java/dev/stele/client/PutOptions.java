@@ -14,15 +14,21 @@ import java.util.Optional;
  *     {@link dev.stele.client.error.FencedException}
  * @param guards up to 16 leases that must be held; otherwise the write fails with {@link
  *     dev.stele.client.error.FencedException}
+ * @param unbinds whether a bound fact is unbound from its lease. From feature level 9, a put of a
+ *     bound fact needs either this or {@code lease}
  */
-public record PutOptions(Expect expect, Optional<LeaseRef> lease, List<LeaseRef> guards) {
+public record PutOptions(
+    Expect expect, Optional<LeaseRef> lease, List<LeaseRef> guards, boolean unbinds) {
   private static final PutOptions NONE =
-      new PutOptions(Expect.anything(), Optional.empty(), List.of());
+      new PutOptions(Expect.anything(), Optional.empty(), List.of(), false);
 
   public PutOptions {
     Objects.requireNonNull(expect, "expect");
     Objects.requireNonNull(lease, "lease");
     guards = List.copyOf(guards);
+    if (unbinds && lease.isPresent()) {
+      throw new IllegalArgumentException("a put cannot both bind and unbind a fact");
+    }
   }
 
   /** No condition, no lease, no guards. */
@@ -32,7 +38,7 @@ public record PutOptions(Expect expect, Optional<LeaseRef> lease, List<LeaseRef>
 
   /** Returns a copy with this condition. */
   public PutOptions expect(Expect condition) {
-    return new PutOptions(condition, lease, guards);
+    return new PutOptions(condition, lease, guards, unbinds);
   }
 
   /**
@@ -40,7 +46,12 @@ public record PutOptions(Expect expect, Optional<LeaseRef> lease, List<LeaseRef>
    * kind's policy.
    */
   public PutOptions boundTo(LeaseRef held) {
-    return new PutOptions(expect, Optional.of(held), guards);
+    return new PutOptions(expect, Optional.of(held), guards, false);
+  }
+
+  /** Returns a copy that unbinds the fact, if it is bound, so that it outlives its lease. */
+  public PutOptions unbound() {
+    return new PutOptions(expect, Optional.empty(), guards, true);
   }
 
   /** Returns a copy that is also guarded by these leases. */
@@ -50,6 +61,6 @@ public record PutOptions(Expect expect, Optional<LeaseRef> lease, List<LeaseRef>
     }
     List<LeaseRef> all = new ArrayList<>(guards);
     all.addAll(held);
-    return new PutOptions(expect, lease, all);
+    return new PutOptions(expect, lease, all, unbinds);
   }
 }

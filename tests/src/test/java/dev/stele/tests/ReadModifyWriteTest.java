@@ -147,6 +147,30 @@ final class ReadModifyWriteTest {
   }
 
   @Test
+  void aPlainPutOfABoundFactIsRejected() {
+    bind();
+    for (CompletableFuture<?> put :
+        List.of(facts.put(key, "2"), facts.txn().then(Operation.put(key, "2")).commit())) {
+      assertThatThrownBy(put::join)
+          .cause()
+          .hasMessageContaining("is bound to the lease " + key.name())
+          .isInstanceOf(InvalidRequestException.class);
+    }
+    awaitBound("1");
+  }
+
+  @Test
+  void anUnboundFactOutlivesItsLease() {
+    LeaseRef lease = bind();
+    facts.put(key, "2", PutOptions.none().unbound()).join();
+    assertThat(stored().lease()).isEmpty();
+    facts.put(key, "3", PutOptions.none().boundTo(lease)).join();
+    facts.txn().then(Operation.putUnbound(key, "4")).commit().join();
+    client.leases().release(lease).join();
+    assertThat(stored().body()).isEqualTo("4");
+  }
+
+  @Test
   void aFactThatEndsWithItsLeaseIsNotCreatedAgain() {
     LeaseRef lease = bind();
     CompletableFuture<?> update =

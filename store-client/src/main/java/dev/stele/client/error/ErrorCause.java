@@ -18,5 +18,7 @@ public enum ErrorCause {
   /** COMPACTED: the store does not know the revision at the requested time. */
   TIME_UNAVAILABLE,
   /** OUTCOME_UNKNOWN: a retry has taken the place of this waiting call. */
-  CALL_REPLACED
+  CALL_REPLACED,
+  /** INVALID_FIELD: the fact is bound to a lease, and the put neither binds nor unbinds it. */
+  FACT_BOUND
 }

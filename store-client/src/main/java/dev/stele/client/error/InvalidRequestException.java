@@ -9,6 +9,15 @@ public final class InvalidRequestException extends RefusedException {
 
   public InvalidRequestException(
       Reason reason, String message, @Nullable String field, @Nullable Throwable cause) {
-    super(reason, message, field, cause);
+    this(reason, message, field, cause, null);
+  }
+
+  public InvalidRequestException(
+      Reason reason,
+      String message,
+      @Nullable String field,
+      @Nullable Throwable cause,
+      @Nullable ErrorCause errorCause) {
+    super(reason, message, field, cause, errorCause);
   }
 }

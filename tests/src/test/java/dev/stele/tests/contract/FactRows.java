@@ -46,8 +46,7 @@ final class FactRows {
 
   static void put(Run r) throws Exception {
     Facts facts = r.store.facts();
-    await(facts.put(r.key, counter(2), Expect.revision(r.seed(1))));
-    r.assertReplaced(2);
+    r.assertPlainPut(2, facts.put(r.key, counter(2), Expect.revision(r.seed(1))));
     await(facts.put(r.key, counter(3)));
     r.assertReplaced(3);
     await(facts.put(r.key, counter(4), PutOptions.none()));
@@ -126,16 +125,15 @@ final class FactRows {
       assertThat(guarded.guards()).contains(lease.ref());
       Txn txn = guarded.txn().guardedBy(lease).guardedBy(List.of(lease.ref()));
       txn.when(Compare.exists(r.key)).onlyIf(Compare.absent(r.key("b")));
-      await(txn.then(Operation.put(r.key, counter(2))).orElse(Operation.delete(r.key)).commit());
-      r.assertReplaced(2);
+      r.assertPlainPut(
+          2, txn.then(Operation.put(r.key, counter(2))).orElse(Operation.delete(r.key)).commit());
     }
   }
 
   static void outbox(Run r) throws Exception {
     try (Outbox outbox = r.store.outbox()) {
       r.seed(1);
-      await(outbox.put(r.key, counter(2), Expect.anything()));
-      r.assertReplaced(2);
+      r.assertPlainPut(2, outbox.put(r.key, counter(2), Expect.anything()));
       r.together(i -> {
         CompletableFuture<?> first = outbox.put(r.key("first" + i), counter(1), Expect.anything());
         await(outbox.put(r.key(i), counter(2), Expect.absent()));

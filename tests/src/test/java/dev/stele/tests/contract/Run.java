@@ -4,6 +4,7 @@ package dev.stele.tests.contract;
 import static dev.stele.client.Calls.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.client.Expect;
 import dev.stele.client.Fact;
@@ -12,6 +13,8 @@ import dev.stele.client.LeaseRef;
 import dev.stele.client.PutOptions;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import dev.stele.client.error.ErrorCause;
+import dev.stele.client.error.SteleException;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import java.lang.reflect.Method;
@@ -121,7 +124,7 @@ final class Run {
   /** Writes {@link #key} through the witness, and returns the revision. */
   long seed(long value) throws InterruptedException {
     hasSeed = true;
-    PutOptions options = new PutOptions(Expect.anything(), column.binding(), List.of());
+    PutOptions options = new PutOptions(Expect.anything(), column.binding(), List.of(), false);
     return await(witness.facts().put(key, counter(value), options)).modRevision();
   }
 
@@ -129,7 +132,24 @@ final class Run {
     return await(witness.facts().get(other)).fact();
   }
 
-  /** Verifies a put or a delete, which replaces the binding too. */
+  /**
+   * Verifies a write of {@code value} that names no lease, which fails if the fact is bound. The
+   * fact is unbound afterwards.
+   */
+  void assertPlainPut(long value, CompletableFuture<?> put) throws InterruptedException {
+    if (column.binding().isPresent()) {
+      assertThatThrownBy(() -> await(put))
+          .isInstanceOfSatisfying(
+              SteleException.class,
+              bound -> assertThat(bound.errorCause()).contains(ErrorCause.FACT_BOUND));
+      await(witness.facts().put(key, counter(value), PutOptions.none().unbound()));
+    } else {
+      await(put);
+    }
+    assertReplaced(value);
+  }
+
+  /** Verifies a put or a delete that leaves no bound fact. */
   void assertReplaced(long value) throws InterruptedException {
     assertStored(value, Optional.empty());
   }

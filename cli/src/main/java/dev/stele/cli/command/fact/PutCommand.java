@@ -294,7 +294,10 @@ public final class PutCommand extends StoreCommand {
             kept.isEmpty()
                 ? facts
                     .raw()
-                    .put(target, next, new PutOptions(expect, Optional.ofNullable(lease), guards))
+                    .put(
+                        target,
+                        next,
+                        new PutOptions(expect, Optional.ofNullable(lease), guards, noLease))
                 : Bindings.put(
                     facts::get,
                     expect,

@@ -269,7 +269,8 @@ public final class TxnCommand extends StoreCommand {
               : bound.apply(key);
       return binding
           .map(lease -> Operation.put(key, body, lease))
-          .orElseGet(() -> Operation.put(key, body));
+          .orElseGet(() ->
+              put.node().has("lease") ? Operation.putUnbound(key, body) : Operation.put(key, body));
     }
 
     private static Operation delete(JsonPath delete) {

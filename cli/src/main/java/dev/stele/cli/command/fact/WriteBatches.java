@@ -224,7 +224,7 @@ final class WriteBatches {
   }
 
   private OptionalLong put(Write write) {
-    PutOptions options = new PutOptions(Expect.anything(), write.lease(), List.of());
+    PutOptions options = new PutOptions(Expect.anything(), write.lease(), List.of(), false);
     if (write.ifRevision().isPresent()) {
       long revision = write.ifRevision().getAsLong();
       options = options.expect(revision == 0 ? Expect.absent() : Expect.revision(revision));

@@ -83,6 +83,19 @@ final class TxnCommandTest {
   }
 
   @Test
+  void onlyANullLeaseUnbinds() {
+    TxnFile txn =
+        TxnFile.parse(
+            """
+            {"then": [
+              {"put": {"key": "desired/a", "body": {"replicas": 5}, "lease": null}},
+              {"put": {"key": "desired/b", "body": {"replicas": 5}}}
+            ]}
+            """);
+    assertThat(txn.then()).map(put -> ((Operation.Put) put).unbinds()).containsExactly(true, false);
+  }
+
+  @Test
   void aBodyIsComparedAsItWouldBeStored() {
     TxnFile txn =
         TxnFile.parse("{\"compares\":[{\"key\":\"desired/a\",\"body\":{\"replicas\":5}}]}");

@@ -16,6 +16,8 @@ import dev.stele.client.Selector;
 import dev.stele.client.Written;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.CompareFailedException;
+import dev.stele.client.error.ErrorCause;
+import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SessionExpiredException;
@@ -75,7 +77,8 @@ final class WriteCommandsTest {
         new PutOptions(
             Expect.revision(5),
             Optional.of(new LeaseRef("l", 1)),
-            List.of(new LeaseRef("c/s", 41), new LeaseRef("d:e", 42)));
+            List.of(new LeaseRef("c/s", 41), new LeaseRef("d:e", 42)),
+            false);
     assertThat(cli.store.argumentsOf("put").get(2)).isEqualTo(expected);
   }
 
@@ -164,6 +167,20 @@ final class WriteCommandsTest {
                 stele: COMPARE_FAILED: if_revision: the fact stands at revision 7, not 5
                        Nothing was changed. Check the fact with 'stele get KEY' before retrying.
                 """));
+  }
+
+  @Test
+  void aPutThatDidNotSeeTheBindingNamesItsOptions() {
+    cli.store.fail(
+        new InvalidRequestException(
+            Reason.INVALID_FIELD,
+            "desired/a is bound to a lease",
+            "lease",
+            null,
+            ErrorCause.FACT_BOUND));
+    Result result = cli.run("put", "desired/a", "--replicas", "1");
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).contains("is bound to a lease", "--lease or --no-lease");
   }
 
   @Test

@@ -42,6 +42,7 @@ public final class Requests {
       request.setIfAbsent(true);
     }
     options.lease().ifPresent(lease -> request.setLease(lease(lease)));
+    request.setUnbind(options.unbinds());
     for (LeaseRef guard : options.guards()) {
       request.addGuards(lease(guard));
     }

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 
-/** Keeps a fact bound to its lease in a read-modify-write. A plain put would make it permanent. */
+/** Keeps a fact bound to its lease in a read-modify-write. The store rejects a plain put. */
 public final class Bindings {
   private Bindings() {}
 
@@ -22,7 +22,7 @@ public final class Bindings {
       Expect expect,
       Optional<LeaseRef> lease,
       Function<PutOptions, CompletableFuture<R>> send) {
-    PutOptions options = new PutOptions(expect, lease, List.of());
+    PutOptions options = new PutOptions(expect, lease, List.of(), false);
     CompletableFuture<R> put = send.apply(options);
     if (lease.isEmpty() || !(expect instanceof Expect.AtRevision)) {
       return put;

@@ -511,7 +511,8 @@ public final class DefaultFacts implements Facts {
               message
                   .getPutBuilder()
                   .setKey(Requests.bytes(put.key()))
-                  .setBody(Requests.bytes(put.body()));
+                  .setBody(Requests.bytes(put.body()))
+                  .setUnbind(put.unbinds());
           put.lease().ifPresent(lease -> builder.setLease(Requests.lease(lease)));
         }
         case Operation.Delete delete ->

@@ -270,7 +270,7 @@ public record CallFailure(
         case UNSAFE_CHANGE -> new UnsafeChangeException(message, field);
         case UNAUTHENTICATED, FORBIDDEN ->
             new ForbiddenException(reason, message, field, null, details.cause());
-        default -> new InvalidRequestException(reason, message, field, null);
+        default -> new InvalidRequestException(reason, message, field, null, details.cause());
       };
     }
 

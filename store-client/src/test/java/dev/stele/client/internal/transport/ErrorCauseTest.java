@@ -45,7 +45,8 @@ final class ErrorCauseTest {
     "LIMIT_REACHED, CONNECTION_LIMIT",
     "STORE_FULL, DISK_LOW",
     "COMPACTED, TIME_UNAVAILABLE",
-    "OUTCOME_UNKNOWN, CALL_REPLACED"
+    "OUTCOME_UNKNOWN, CALL_REPLACED",
+    "INVALID_FIELD, FACT_BOUND"
   })
   void aCauseDoesNotDependOnTheMessage(Reason reason, ErrorCause cause) {
     CallFailure failure = read(reason, "reworded", Map.of(Cause.KEY, cause.name()));

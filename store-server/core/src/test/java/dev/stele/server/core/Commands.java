@@ -118,7 +118,7 @@ public final class Commands {
         Tuple.of(8, onces()),
         Tuple.of(1, expiries()),
         Tuple.of(2, compactions()),
-        Tuple.of(1, Arbitraries.integers().between(0, 3).map(RaiseFeatureLevel::new)),
+        Tuple.of(1, Arbitraries.of(0, 1, 2, 3, 9).map(RaiseFeatureLevel::new)),
         Tuple.of(6, acquisitions()),
         Tuple.of(2, handOvers()),
         Tuple.of(2, releases()),
@@ -232,8 +232,8 @@ public final class Commands {
             kind("claim", LeaseLoss.RETIRE),
             kind("claim", LeaseLoss.DELETE),
             kind("member", LeaseLoss.DELETE));
-    return Combinators.combine(Arbitraries.of("c1", "c2"), kinds)
-        .as((id, seeds) -> new FormCluster(new ClusterIdentity(id, 0), 1, seeds));
+    return Combinators.combine(Arbitraries.of("c1", "c2"), kinds, Arbitraries.of(1, 8, 9))
+        .as((id, seeds, level) -> new FormCluster(new ClusterIdentity(id, 0), level, seeds));
   }
 
   private static SortedMap<String, KindPolicy> kind(String name, LeaseLoss loss) {
@@ -431,9 +431,9 @@ public final class Commands {
   }
 
   private static Arbitrary<Command> puts() {
-    return Combinators.combine(facts(), expects(), leases(), guards())
-        .as((fact, expect, lease, guards) ->
-            new Put(fact.get1(), fact.get2(), expect, lease, guards));
+    return Combinators.combine(facts(), expects(), leases(), guards(), booleans())
+        .as((fact, expect, lease, guards, unbinds) ->
+            new Put(fact.get1(), fact.get2(), expect, lease, guards, unbinds && lease.isEmpty()));
   }
 
   private static Arbitrary<Command> deletes() {
@@ -460,8 +460,9 @@ public final class Commands {
 
   private static Arbitrary<Operation> operations() {
     return Arbitraries.oneOf(
-        Combinators.combine(facts(), leases())
-            .as((fact, lease) -> new Operation.PutFact(fact.get1(), fact.get2(), lease)),
+        Combinators.combine(facts(), leases(), booleans())
+            .as((fact, lease, unbinds) ->
+                new Operation.PutFact(fact.get1(), fact.get2(), lease, unbinds && lease.isEmpty())),
         ranges().map(Operation.DeleteFacts::new),
         keys().map(Operation.GetFact::new),
         Combinators.combine(
@@ -545,6 +546,10 @@ public final class Commands {
     return Arbitraries.of("", "x", "y", "xy").map(Bytes::utf8);
   }
 
+  private static Arbitrary<Boolean> booleans() {
+    return Arbitraries.of(false, true);
+  }
+
   private static Arbitrary<Expect> expects() {
     return Arbitraries.frequencyOf(
         Tuple.of(4, Arbitraries.just(Expect.ANYTHING)),
@@ -586,7 +591,12 @@ public final class Commands {
     }
     if (command instanceof Put put) {
       return new Put(
-          put.key(), put.body(), put.expect(), put.lease().map(ref), now(put.guards(), ref));
+          put.key(),
+          put.body(),
+          put.expect(),
+          put.lease().map(ref),
+          now(put.guards(), ref),
+          put.unbinds());
     }
     if (command instanceof Delete delete) {
       return new Delete(delete.range(), delete.ifRevision(), now(delete.guards(), ref));
@@ -660,7 +670,7 @@ public final class Commands {
 
   private static Operation now(Operation operation, UnaryOperator<LeaseRef> ref) {
     return operation instanceof Operation.PutFact put
-        ? new Operation.PutFact(put.key(), put.body(), put.lease().map(ref))
+        ? new Operation.PutFact(put.key(), put.body(), put.lease().map(ref), put.unbinds())
         : operation;
   }
 }

@@ -84,6 +84,27 @@ final class FeatureLevelTest {
     assertThat(store.meta().revision()).isZero();
   }
 
+  @Test
+  void aPlainPutUnbindsAFactOnlyBelowLevelNine() {
+    form(8);
+    decide(new AcquireLease("boss", "a", 10_000, Bytes.EMPTY));
+    Key key = Key.of("desired/web");
+    Put bind =
+        new Put(key, Bytes.EMPTY, Expect.ANYTHING, Optional.of(new LeaseRef("boss", 1)), List.of());
+    Put plain = new Put(key, Bytes.EMPTY, Expect.ANYTHING, Optional.empty(), List.of());
+    Put unbind = new Put(key, Bytes.EMPTY, Expect.ANYTHING, Optional.empty(), List.of(), true);
+    assertThat(decide(bind, plain)).allMatch(Put.Written.class::isInstance);
+    assertThat(store.latest().fact(key).orElseThrow().lease()).isEmpty();
+
+    Refusal refusal = (Refusal) decide(bind, new RaiseFeatureLevel(9), plain).getLast();
+    assertThat(refusal.message()).startsWith("desired/web is bound to the lease boss");
+    assertThat(refusal.details()).containsEntry("cause", "FACT_BOUND");
+    assertThat(store.latest().fact(key).orElseThrow().lease()).isPresent();
+
+    assertThat(decide(unbind, plain)).allMatch(Put.Written.class::isInstance);
+    assertThat(store.latest().leaseState("boss").boundFacts()).isZero();
+  }
+
   /** A new level applies from the next command on, even within an entry. */
   @Test
   void fencedErrorNamesHolderFromLevelTwo() {

@@ -159,7 +159,7 @@ final class ModelStore {
     if (command instanceof CheckpointLease checkpoint) {
       return checkpoint(checkpoint);
     }
-    Attempt attempt = new Attempt(at(revision()), revision() + 1, losses);
+    Attempt attempt = new Attempt(at(revision()), revision() + 1, losses, level);
     try {
       String result = attempt.run(command);
       if (attempt.changed) {
@@ -209,7 +209,7 @@ final class ModelStore {
     }
     Answer earlier = session.answers.get(tag.sequence());
     if (earlier != null) {
-      return earlier.write.equals(once.write())
+      return identity(earlier.write).equals(identity(once.write()))
           ? "again " + earlier.words
           : "refused SEQUENCE_REUSED";
     }
@@ -237,6 +237,11 @@ final class ModelStore {
 
   private record Answer(Command write, String words) {}
 
+  /** A retry can differ in the flags of feature level 9. */
+  private static String identity(Command write) {
+    return write.toString().replaceAll("(unbinds|isTentative)=true", "$1=false");
+  }
+
   record Item(String body, long create, long mod, long version, String lease) {}
 
   private static final class Refused extends RuntimeException {
@@ -257,9 +262,15 @@ final class ModelStore {
     private final long revision;
     private final SortedMap<String, LeaseLoss> losses;
     private final ModelClaims claims;
+    private final int level;
     private boolean changed;
 
-    Attempt(SortedMap<String, Item> before, long revision, SortedMap<String, LeaseLoss> losses) {
+    Attempt(
+        SortedMap<String, Item> before,
+        long revision,
+        SortedMap<String, LeaseLoss> losses,
+        int level) {
+      this.level = level;
       this.state = new TreeMap<>(before);
       this.revision = revision;
       this.losses = losses;
@@ -270,7 +281,7 @@ final class ModelStore {
       if (command instanceof Put put) {
         guard(put.guards());
         expect(put.expect(), put.key().toString());
-        put(put.key().toString(), put.body(), put.lease());
+        put(put.key().toString(), put.body(), put.lease(), put.unbinds());
         Item item = state.get(put.key().toString());
         return "written $R " + item.create + " " + item.version;
       }
@@ -500,7 +511,7 @@ final class ModelStore {
 
     private String run(Operation operation) {
       if (operation instanceof Operation.PutFact put) {
-        put(put.key().toString(), put.body(), put.lease());
+        put(put.key().toString(), put.body(), put.lease(), put.unbinds());
         return "put";
       }
       if (operation instanceof Operation.DeleteFacts delete) {
@@ -525,7 +536,7 @@ final class ModelStore {
       return new Item("", item.create, item.mod, item.version, item.lease);
     }
 
-    private void put(String key, Bytes body, Optional<LeaseRef> lease) {
+    private void put(String key, Bytes body, Optional<LeaseRef> lease, boolean unbinds) {
       String kind = key.substring(0, key.indexOf('/'));
       if (!KINDS.contains(kind)) {
         throw new Refused("UNKNOWN_KIND");
@@ -544,6 +555,10 @@ final class ModelStore {
       refuse(claims.putRefusal(key, body.toUtf8(), lease.isPresent()));
       guard(lease.stream().toList());
       if (kind.equals("pool") && lease.isPresent()) {
+        throw new Refused("INVALID_FIELD");
+      }
+      boolean isBound = state.containsKey(key) && !state.get(key).lease.isEmpty();
+      if (level >= 9 && isBound && lease.isEmpty() && !unbinds) {
         throw new Refused("INVALID_FIELD");
       }
       set(key, body.toUtf8(), lease.map(ref -> ref.name() + ":" + ref.token()).orElse(""));

@@ -140,7 +140,7 @@ public final class FactsService {
         readOnly
             ? !WholeLists.readsPages(call, request)
             : headers.featureLevel() >= FeatureLevels.WHOLE_LISTS;
-    Txn txn = TxnParser.txn(request, wholeLists);
+    Txn txn = TxnParser.txn(request, wholeLists, headers.featureLevel());
     Command command = SessionParser.once(header, txn);
     if (readOnly) {
       call.readOnly();

@@ -403,7 +403,8 @@ final class CommandCodec {
         bytes(message.getBody()),
         expect(message),
         message.hasLease() ? Optional.of(lease(message.getLease())) : Optional.empty(),
-        leases(message.getGuardsList()));
+        leases(message.getGuardsList()),
+        message.getUnbind());
   }
 
   private static Expect expect(dev.stele.proto.log.v1.Put message) {
@@ -465,7 +466,8 @@ final class CommandCodec {
     return new Operation.PutFact(
         key(message.getKey()),
         bytes(message.getBody()),
-        message.hasLease() ? Optional.of(lease(message.getLease())) : Optional.empty());
+        message.hasLease() ? Optional.of(lease(message.getLease())) : Optional.empty(),
+        message.getUnbind());
   }
 
   private static Operation listFacts(dev.stele.proto.log.v1.Operation.List message) {
@@ -601,7 +603,8 @@ final class CommandCodec {
     dev.stele.proto.log.v1.Put.Builder message =
         dev.stele.proto.log.v1.Put.newBuilder()
             .setKey(bytes(put.key().bytes()))
-            .setBody(bytes(put.body()));
+            .setBody(bytes(put.body()))
+            .setUnbind(put.unbinds());
     switch (put.expect()) {
       case Expect.Anything _ -> {}
       case Expect.AtRevision(long revision) -> message.setIfRevision(revision);
@@ -653,7 +656,8 @@ final class CommandCodec {
         dev.stele.proto.log.v1.Operation.Put.Builder inner =
             dev.stele.proto.log.v1.Operation.Put.newBuilder()
                 .setKey(bytes(put.key().bytes()))
-                .setBody(bytes(put.body()));
+                .setBody(bytes(put.body()))
+                .setUnbind(put.unbinds());
         put.lease().ifPresent(lease -> inner.setLease(lease(lease)));
         message.setPut(inner);
       }

@@ -51,7 +51,7 @@ export async function write({ key, base, body }, header) {
     ...(base ? { ifRevision: base.modRevision } : { ifAbsent: true }),
   };
   if (body === undefined) return call("facts/delete", request, WRITE_MILLIS);
-  // A put without the lease would unbind the fact.
+  // A put of a bound fact must name the lease.
   const lease =
     base?.lease &&
     (await withCurrentToken(base.lease).catch((thrown) => {

@@ -294,7 +294,8 @@ final class EveryCommand {
   static Map<Class<?>, Arbitrary<? extends Operation>> operations() {
     return Map.of(
         Operation.PutFact.class,
-            Combinators.combine(keys(), bytes(), leases().optional()).as(Operation.PutFact::new),
+            Combinators.combine(keys(), bytes(), leases().optional(), Arbitraries.of(false, true))
+                .as(Operation.PutFact::new),
         Operation.DeleteFacts.class, ranges().map(Operation.DeleteFacts::new),
         Operation.GetFact.class, keys().map(Operation.GetFact::new),
         Operation.ListFacts.class,
@@ -327,7 +328,8 @@ final class EveryCommand {
             bytes(),
             Arbitraries.oneOf(List.copyOf(expects().values())).map(e -> (Expect) e),
             leases().optional(),
-            leases().list().ofMaxSize(3))
+            leases().list().ofMaxSize(3),
+            Arbitraries.of(false, true))
         .as(Put::new);
   }
 

@@ -12,6 +12,7 @@ import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Cause;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
@@ -123,6 +124,12 @@ final class ChangeSet {
    * then[0].put.}.
    */
   Optional<Refusal> put(Key key, Bytes body, Optional<LeaseRef> lease, String field) {
+    return put(key, body, lease, false, field);
+  }
+
+  /** The same for a put that may ask to unbind the fact. */
+  Optional<Refusal> put(
+      Key key, Bytes body, Optional<LeaseRef> lease, boolean unbinds, String field) {
     Optional<KindPolicy> policy = Kinds.policy(view, key.kind());
     if (policy.isEmpty()) {
       return Optional.of(
@@ -130,6 +137,9 @@ final class ChangeSet {
     }
     Step step = new Step(key, body, lease);
     Optional<Refusal> refusal = putRefusal(policy.get(), step, field);
+    if (refusal.isEmpty() && lease.isEmpty() && !unbinds && step.before != null) {
+      refusal = LeaseBonds.plainPutRefusal(view, step.before, field + "lease");
+    }
     if (refusal.isEmpty()) {
       refusal = fullRefusal(policy.get(), step, field + "key", field + "body");
     }
@@ -537,6 +547,28 @@ final class ChangeSet {
                     + ", the most that can be"));
       }
       return TenantRules.bondRefusal(view, key, lease, field);
+    }
+
+    /**
+     * Why a put that neither binds nor unbinds may not replace {@code before}. Either guess could
+     * do harm: a fact that outlives its owner, or one that is deleted with another caller's lease.
+     */
+    static Optional<Refusal> plainPutRefusal(View view, Fact before, String field) {
+      if (before.lease().isEmpty()
+          || view.meta().featureLevel() < FeatureLevels.EXPLICIT_UNBINDING) {
+        return Optional.empty();
+      }
+      String lease =
+          CommandRights.mayRead(view, before.key())
+              ? "the lease " + before.lease().get().name()
+              : "a lease";
+      String message =
+          before.key()
+              + " is bound to "
+              + lease
+              + ": name a lease in the put, or ask to unbind the fact";
+      return Optional.of(
+          Refusal.of(Reason.INVALID_FIELD, field, message).because(Cause.FACT_BOUND));
     }
 
     /** Binds {@code key} to {@code after} and unbinds it from {@code before}. */

@@ -38,12 +38,24 @@ public final class FactCommands {
    *
    * @param lease to bind the fact to; it must be held
    * @param guards leases that must all be held
+   * @param unbinds whether the put may replace a bound fact without naming a lease. The fingerprint
+   *     omits it, because a retry can cross the raise to {@link FeatureLevels#EXPLICIT_UNBINDING}
    */
   public record Put(
-      Key key, Bytes body, Expect expect, Optional<LeaseRef> lease, List<LeaseRef> guards)
+      Key key,
+      Bytes body,
+      Expect expect,
+      Optional<LeaseRef> lease,
+      List<LeaseRef> guards,
+      boolean unbinds)
       implements ClientWrite {
     public Put {
       guards = List.copyOf(guards);
+    }
+
+    public Put(
+        Key key, Bytes body, Expect expect, Optional<LeaseRef> lease, List<LeaseRef> guards) {
+      this(key, body, expect, lease, guards, false);
     }
 
     @Override
@@ -60,7 +72,7 @@ public final class FactCommands {
       if (refusal.isEmpty()) {
         refusal = expect.refusal(view, key);
       }
-      return refusal.isPresent() ? refusal : changeSet.put(key, body, lease, "");
+      return refusal.isPresent() ? refusal : changeSet.put(key, body, lease, unbinds, "");
     }
 
     @Override

@@ -279,7 +279,7 @@ public record Txn(
       return switch (operation) {
         case Operation.PutFact put -> {
           answers.add(new Operation.PutDone());
-          yield changeSet.put(put.key(), put.body(), put.lease(), field + "put.");
+          yield changeSet.put(put.key(), put.body(), put.lease(), put.unbinds(), field + "put.");
         }
         case Operation.DeleteFacts delete -> delete(delete, field + "delete.target");
         case Operation.GetFact get -> {
@@ -439,7 +439,12 @@ public record Txn(
     /** See {@link Command#weight}. */
     long weight();
 
-    record PutFact(Key key, Bytes body, Optional<LeaseRef> lease) implements Operation {
+    record PutFact(Key key, Bytes body, Optional<LeaseRef> lease, boolean unbinds)
+        implements Operation {
+      public PutFact(Key key, Bytes body, Optional<LeaseRef> lease) {
+        this(key, body, lease, false);
+      }
+
       @Override
       public long weight() {
         return Weight.ofWrite(key);

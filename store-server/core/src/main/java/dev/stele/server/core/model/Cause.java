@@ -18,7 +18,9 @@ public enum Cause {
   /** COMPACTED: the store does not know the revision at the requested time. */
   TIME_UNAVAILABLE,
   /** OUTCOME_UNKNOWN: a retry has taken the place of this waiting call. */
-  CALL_REPLACED;
+  CALL_REPLACED,
+  /** INVALID_FIELD: the fact is bound to a lease, and the put neither binds nor unbinds it. */
+  FACT_BOUND;
 
   /** The key of the cause in a refusal's details. */
   public static final String KEY = "cause";

@@ -21,20 +21,22 @@ import java.util.Locale;
 /** Converts transactions to commands. Validates both branches, whichever will run. */
 public final class TxnParser {
   private final boolean wholeLists;
+  private final int featureLevel;
   private long bytes;
 
-  private TxnParser(boolean wholeLists) {
+  private TxnParser(boolean wholeLists, int featureLevel) {
+    this.featureLevel = featureLevel;
     this.wholeLists = wholeLists;
   }
 
   /**
    * @param wholeLists whether a list without a limit means all facts, instead of a page
    */
-  public static Txn txn(TxnRequest request, boolean wholeLists) {
+  public static Txn txn(TxnRequest request, boolean wholeLists, int featureLevel) {
     atMost(Limits.TXN_MAX_COMPARES, request.getComparesCount(), "compares");
     atMost(Limits.TXN_MAX_OPERATIONS, request.getThenCount(), "then");
     atMost(Limits.TXN_MAX_OPERATIONS, request.getElseCount(), "else");
-    TxnParser parser = new TxnParser(wholeLists);
+    TxnParser parser = new TxnParser(wholeLists, featureLevel);
     return new Txn(
         parser.compares(request.getComparesList()),
         parser.branch(request.getThenList(), "then"),
@@ -142,14 +144,16 @@ public final class TxnParser {
     };
   }
 
-  private static Operation put(
+  private Operation put(
       dev.stele.proto.v1.Operation.Put message, String prefix, OverlapCheck written) {
     Key key = RequestFields.keyToPut(message.getKey(), prefix + "key");
     written.add(KeyRange.single(key), prefix + "key");
     return new Operation.PutFact(
         key,
         BodyValidator.body(key, message.getBody(), prefix + "body"),
-        RequestFields.lease(message.hasLease(), message.getLease(), prefix + "lease"));
+        RequestFields.lease(message.hasLease(), message.getLease(), prefix + "lease"),
+        WriteParser.unbinds(
+            message.getUnbind(), message.hasLease(), featureLevel, prefix + "unbind"));
   }
 
   private static Operation delete(

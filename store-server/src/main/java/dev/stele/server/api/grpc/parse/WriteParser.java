@@ -43,7 +43,16 @@ public final class WriteParser {
             : BodyValidator.body(key, request.getBody(), "body"),
         expect(request),
         RequestFields.lease(request.hasLease(), request.getLease(), "lease"),
-        RequestFields.guards(request.getGuardsList()));
+        RequestFields.guards(request.getGuardsList()),
+        unbinds(request.getUnbind(), request.hasLease(), featureLevel, "unbind"));
+  }
+
+  /** Below the level, every put without a lease unbinds, and older nodes cannot read the field. */
+  static boolean unbinds(boolean unbind, boolean hasLease, int featureLevel, String field) {
+    if (unbind && hasLease) {
+      throw invalid(field, "is set together with lease: set only one of them");
+    }
+    return unbind && featureLevel >= FeatureLevels.EXPLICIT_UNBINDING;
   }
 
   private static Expect expect(PutRequest request) {
