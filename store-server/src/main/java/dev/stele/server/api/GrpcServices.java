@@ -50,7 +50,6 @@ import dev.stele.server.api.grpc.ResponseHeaders;
 import dev.stele.server.api.grpc.TenantsService;
 import dev.stele.server.api.grpc.WatchService;
 import dev.stele.server.api.grpc.WholeLists;
-import dev.stele.server.api.grpc.WholeWaits;
 import dev.stele.server.api.grpc.parse.AppliedParser;
 import dev.stele.server.common.Lazy;
 import dev.stele.server.diagnostics.DiagnosticsService;
@@ -351,12 +350,7 @@ final class GrpcServices implements AutoCloseable {
     DefaultWait queued =
         DefaultWait.plus(AcquireLeaseRequest.class, AcquireLeaseRequest::getWaitMillis);
     return service(LeasesGrpc.getServiceDescriptor(), TIMED, VIA_RELAY)
-        .add(
-            LeasesGrpc.getAcquireMethod(),
-            BY_REQUEST,
-            WRITE,
-            new WholeWaits(leases::acquire),
-            queued)
+        .add(LeasesGrpc.getAcquireMethod(), BY_REQUEST, WRITE, leases::acquire, queued)
         .add(LeasesGrpc.getReleaseMethod(), BY_REQUEST, WRITE, leases::release)
         .add(LeasesGrpc.getHandOverMethod(), BY_REQUEST, WRITE, leases::handOver)
         .add(LeasesGrpc.getRenewMethod(), BY_REQUEST, WRITE, leases::renew, PROTECTED)

@@ -11,11 +11,6 @@ import java.util.concurrent.CompletableFuture;
  * @param <R> its response
  */
 public sealed interface CallResult<R> {
-  /** Whether this is an error with {@code reason}, of this node or of another. */
-  default boolean failedWith(Reason reason) {
-    return this instanceof Failed<R>(Failure failure) && failure.reason() == reason;
-  }
-
   /** A response. */
   record Given<R>(R message) implements CallResult<R> {}
 
@@ -30,7 +25,6 @@ public sealed interface CallResult<R> {
 
   /** An error of another node. The listener that forwarded the call passes it on unchanged. */
   non-sealed interface PassedFailure<R> extends CallResult<R> {
-    @Override
     boolean failedWith(Reason reason);
 
     String message();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.port.CommandLog.Origin;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -25,6 +27,16 @@ public interface ProposalGate {
 
   /** Whether an earlier attempt of the same write waits here, which this one will replace. */
   default boolean isQueued() {
+    return false;
+  }
+
+  /** What to propose for {@code write} under the latest permit. */
+  default Command proposed(Command write) {
+    return write;
+  }
+
+  /** Whether the write asks for another permit, instead of answering with {@code result}. */
+  default boolean waitsAgain(Result result) {
     return false;
   }
 

@@ -457,10 +457,11 @@ public final class WriteRouter {
     private void propose() {
       call.stages().enter(Stage.QUEUE);
       Caller caller = call.caller();
+      Command write = gate.isPresent() ? gate.get().proposed(command) : command;
       Command sent =
           caller.kind() == Caller.Kind.ANONYMOUS
-              ? command
-              : CallerCommand.of(caller.principal(), command, context.store().meta());
+              ? write
+              : CallerCommand.of(caller.principal(), write, context.store().meta());
       CompletableFuture<Proposal> proposal =
           context
               .log()
@@ -471,11 +472,22 @@ public final class WriteRouter {
         // If the caller cancels, a command that is still queued need not be proposed.
         call.cancelWith(proposal);
       }
-      leaderCall.then(proposal, this::proposed);
       Runnable release = settled;
-      if (release != null) {
-        var _ = proposal.whenComplete((done, thrown) -> release.run());
+      if (release == null) {
+        leaderCall.then(proposal, this::proposed);
+        return;
       }
+      CompletableFuture<Proposal> released = proposal.whenComplete((done, thrown) -> release.run());
+      leaderCall.then(
+          proposal,
+          outcome -> {
+            if (outcome instanceof Proposal.Decided(Result result)
+                && gate.orElseThrow().waitsAgain(result)) {
+              leaderCall.then(released, _ -> on(readers, () -> enter(State.GATED)));
+            } else {
+              proposed(outcome);
+            }
+          });
     }
 
     private void proposed(Proposal proposal) {

@@ -13,6 +13,7 @@ import dev.stele.proto.v1.AcquireLeaseResponse;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
 import dev.stele.server.api.QueuedLog.Queued;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Acquisitions that wait. */
@@ -127,8 +129,18 @@ final class LeaseWaitTest {
     assertThat(node.leases.line).isEmpty();
   }
 
-  @Test
-  void waitTimeoutReportsHolderThroughLog() throws Exception {
+  private void raiseToLevelNine() {
+    for (int level = 2; level <= 9; level++) {
+      var _ = node.decide(new RaiseFeatureLevel(level));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void waitTimeoutReportsHolderThroughLog(boolean atLevelNine) throws Exception {
+    if (atLevelNine) {
+      raiseToLevelNine();
+    }
     hold("a");
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me").setHeader(tagged(1)));
     next().turn().complete(new Turn.Late());
@@ -145,14 +157,19 @@ final class LeaseWaitTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void waiterWhoseTurnWasTakenKeepsItsPlace(boolean callsFollower) throws Exception {
+  @CsvSource({"false, false", "true, false", "false, true", "true, true"})
+  void waiterWhoseTurnWasTakenKeepsItsPlace(boolean callsFollower, boolean hasSession)
+      throws Exception {
+    AcquireLeaseRequest.Builder request =
+        acquire("a", "me").setWaitMillis(60_000).setWaitedMillis(7_000);
+    if (hasSession) {
+      raiseToLevelNine();
+      request.setHeader(tagged(1));
+    }
     try (TestNode follower = TestNode.formed("n2", node.address())) {
       follower.standing = TestNode.following(Optional.of("n1"));
       ListenableFuture<AcquireLeaseResponse> call =
-          waiting(
-              callsFollower ? follower : node,
-              acquire("a", "me").setWaitMillis(60_000).setWaitedMillis(7_000));
+          waiting(callsFollower ? follower : node, request);
       ScriptedLeases.Waiting first = next();
       hold("a");
       first.turn().complete(node.leases.yours());
@@ -160,7 +177,7 @@ final class LeaseWaitTest {
       await().until(() -> call.isDone() || !node.leases.line.isEmpty());
       assertThat(call).isNotDone();
       ScriptedLeases.Waiting second = next();
-      assertThat(second.waitedNanos()).isGreaterThan(7 * SECOND_NANOS);
+      assertThat(second.waitedNanos()).isGreaterThanOrEqualTo(7 * SECOND_NANOS);
       var _ =
           LeasesGrpc.newBlockingStub(node.channel())
               .release(ReleaseLeaseRequest.newBuilder().setLease(lease("a", 1)).build());

@@ -26,6 +26,7 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.lease.LeaseRequests;
 import dev.stele.server.lease.Renewal;
 import java.io.IOException;
 import java.util.Optional;
@@ -271,12 +272,11 @@ final class LeasesTest {
   void readShowsWaiters() {
     leases().acquire(acquire("a", "me").build());
     node.leases.holdsWaits = true;
-    // A longer wait would queue again after its rejection.
     CompletableFuture<Refused> waiting =
         CompletableFuture.supplyAsync(
             () -> Refused.by(() -> leases().acquire(acquire("a", "you").setWaitMillis(1).build())));
     await().until(() -> shown("a").getWaiters() == 1);
-    node.leases.line.remove().turn().complete(node.leases.yours());
+    node.leases.line.remove().turn().complete(new LeaseRequests.Turn.Late());
     assertThat(waiting.join().reason()).isEqualTo(Reason.LEASE_HELD);
     assertThat(shown("a").getWaiters()).isZero();
   }

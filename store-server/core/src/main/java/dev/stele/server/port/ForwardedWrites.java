@@ -55,8 +55,9 @@ public final class ForwardedWrites {
   public void applied(UUID id, Command logged, Result result) {
     Expected write = expected.get(id);
     Command command = logged instanceof CallerCommand sent ? sent.command() : logged;
-    // The leader proposes a deferred command again, with the same id.
-    if (write != null && !(result instanceof Command.Deferred) && write.isOwn.test(command)) {
+    // The leader proposes the command again, with the same id.
+    boolean isRepeated = result instanceof Command.Deferred || !command.isFinal(result);
+    if (write != null && !isRepeated && write.isOwn.test(command)) {
       write.result.complete(result);
     }
   }

@@ -397,7 +397,8 @@ public final class Commands {
             Arbitraries.frequency(Tuple.of(6, "l"), Tuple.of(3, "l2"), Tuple.of(1, "l//2")),
             holders(),
             Arbitraries.frequency(Tuple.of(15, 10_000L), Tuple.of(1, 499L)),
-            Arbitraries.of("", "m").map(Bytes::utf8))
+            Arbitraries.of("", "m").map(Bytes::utf8),
+            booleans())
         .as(AcquireLease::new);
   }
 

@@ -220,6 +220,11 @@ final class ModelStore {
       return "refused SESSION_EXPIRED";
     }
     String words = apply(once.write());
+    if (once.write() instanceof AcquireLease acquire
+        && acquire.isTentative()
+        && words.equals("refused LEASE_HELD")) {
+      return words;
+    }
     session.mark = Math.max(session.mark, tag.acknowledgedBelow());
     session.used = now;
     session.answers.put(tag.sequence(), new Answer(once.write(), words));

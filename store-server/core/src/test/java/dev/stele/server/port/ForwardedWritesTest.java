@@ -7,7 +7,11 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.LeaseCommands.AcquireLease;
+import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.ForwardedWrites.Expected;
 import org.junit.jupiter.api.Test;
 
@@ -45,6 +49,17 @@ final class ForwardedWritesTest {
     writes.applied(write.id(), logged, RESULT);
 
     assertThat(write.result()).isCompletedWithValue(RESULT);
+  }
+
+  @Test
+  void aTentativeAcquisitionMatchesOnlyOnceItsWaitIsOver() {
+    Command waiting = new AcquireLease("a", "me", 10_000, Bytes.EMPTY).tentative();
+    Expected acquisition = writes.expect(waiting::equals);
+
+    writes.applied(acquisition.id(), waiting, Refusal.of(Reason.LEASE_HELD, "name", "held"));
+    writes.applied(acquisition.id(), waiting, new AcquireLease.Acquired(3));
+
+    assertThat(acquisition.result()).isCompletedWithValue(new AcquireLease.Acquired(3));
   }
 
   @Test

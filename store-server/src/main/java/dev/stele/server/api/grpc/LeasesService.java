@@ -19,16 +19,20 @@ import dev.stele.server.api.grpc.parse.SessionParser;
 import dev.stele.server.common.RetryDelay;
 import dev.stele.server.common.SharedSlots;
 import dev.stele.server.core.auth.Share;
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.kind.LeaseRecord;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
@@ -88,9 +92,11 @@ public final class LeasesService {
     LeaseParser.Acquire acquire = LeaseParser.acquire(request);
     AcquireLease command = acquire.command();
     WriteRouter router = acquire.waitNanos() == 0 ? writes : waitingWrites;
+    boolean isTentative =
+        acquire.waitNanos() > 0 && headers.featureLevel() >= FeatureLevels.TENTATIVE_ACQUISITIONS;
     return router.write(
         call,
-        SessionParser.once(request.getHeader(), command),
+        SessionParser.once(request.getHeader(), isTentative ? command.tentative() : command),
         waits.of(acquire).or(() -> waits.ofForwarded(call, command)),
         ResponseMessages.answer(
             AcquireLease.Acquired.class,
@@ -243,12 +249,15 @@ public final class LeasesService {
   }
 
   /**
-   * Acquisitions that wait for their lease in the leader's queue. None is proposed before its turn,
-   * because the session would store the rejection as its response.
+   * Acquisitions that wait for their lease in the leader's queue. None is proposed before its turn.
+   * If the lease is held even then, because a caller that did not wait was faster or the release
+   * failed, the acquisition returns to its place. Below {@link
+   * FeatureLevels#TENTATIVE_ACQUISITIONS}, a session has stored that rejection, which ends the
+   * wait.
    *
-   * <p>An acquisition whose wait has timed out is still proposed, so that the log decides it. That
-   * makes the rejection final: an earlier attempt still in flight to this node cannot acquire a
-   * lease without the caller's knowledge. Thread-safe.
+   * <p>An acquisition whose wait has timed out is still proposed, and is not tentative, so that the
+   * log decides it. That makes the rejection final: an earlier attempt still in flight to this node
+   * cannot acquire a lease without the caller's knowledge. Thread-safe.
    */
   static final class LeaseWaits {
     /** Time reserved for the log's final decision, capped at a tenth of the call's timeout. */
@@ -326,11 +335,27 @@ public final class LeasesService {
       private final LeaseParser.Acquire acquire;
       private final Optional<Attempt> attempt;
       private final long beganNanos;
+      private volatile boolean hasTimedOut;
 
       Wait(LeaseParser.Acquire acquire, long beganNanos) {
         this.acquire = acquire;
         this.attempt = Attempt.of(acquire.tag());
         this.beganNanos = beganNanos;
+      }
+
+      @Override
+      public Command proposed(Command write) {
+        return hasTimedOut
+            ? acquire
+                .tag()
+                .<Command>map(tag -> new IdempotentWrite(tag, acquire.command()))
+                .orElse(acquire.command())
+            : write;
+      }
+
+      @Override
+      public boolean waitsAgain(Result result) {
+        return !hasTimedOut && AcquireLease.isHeld(result);
       }
 
       @Override
@@ -406,7 +431,10 @@ public final class LeasesService {
           case LeaseRequests.Turn.Replaced _ -> new Denied(Failure.REPLACED);
           case LeaseRequests.Turn.Elsewhere _ ->
               new Elsewhere("this node is no longer the leader, or is not ready yet");
-          case LeaseRequests.Turn.Late _ -> new Granted(() -> {});
+          case LeaseRequests.Turn.Late _ -> {
+            hasTimedOut = true;
+            yield new Granted(() -> {});
+          }
         };
       }
 

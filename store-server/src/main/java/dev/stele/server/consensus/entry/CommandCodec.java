@@ -119,13 +119,18 @@ final class CommandCodec {
             Command::getAcquireLease,
             in ->
                 new AcquireLease(
-                    in.getName(), in.getHolder(), in.getTtlMillis(), bytes(in.getMetadata())),
+                    in.getName(),
+                    in.getHolder(),
+                    in.getTtlMillis(),
+                    bytes(in.getMetadata()),
+                    in.getTentative()),
             (it, out) ->
                 out.getAcquireLeaseBuilder()
                     .setName(it.name())
                     .setHolder(it.holder())
                     .setTtlMillis(it.ttlMillis())
-                    .setMetadata(bytes(it.metadata()))),
+                    .setMetadata(bytes(it.metadata()))
+                    .setTentative(it.isTentative())),
         new Row<>(
             ReleaseLease.class,
             CommandCase.RELEASE_LEASE,

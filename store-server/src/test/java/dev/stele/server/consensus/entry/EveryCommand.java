@@ -184,7 +184,8 @@ final class EveryCommand {
   }
 
   private static Arbitrary<AcquireLease> acquisitions() {
-    return Combinators.combine(texts(), texts(), numbers(), bytes()).as(AcquireLease::new);
+    return Combinators.combine(texts(), texts(), numbers(), bytes(), Arbitraries.of(false, true))
+        .as(AcquireLease::new);
   }
 
   private static Arbitrary<HandOverLease> handOvers() {

@@ -41,6 +41,11 @@ public sealed interface Command
     return footprint().writesRules();
   }
 
+  /** Whether {@code result} answers the caller. Otherwise the leader proposes the write again. */
+  default boolean isFinal(Result result) {
+    return true;
+  }
+
   /** The bytes of the keys and bodies in the command. */
   long sizeBytes();
 

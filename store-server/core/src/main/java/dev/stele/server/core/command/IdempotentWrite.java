@@ -28,10 +28,11 @@ import java.util.Optional;
  * and a write with such an old tag and no stored response is refused. A dropped response has a
  * sequence below the acknowledged mark, and a write below that mark is refused.
  *
- * <p>If the write itself is refused, the session stores the refusal as its response. If the
- * session's rules refuse the write, or its caller is not authorized, nothing changes, not even the
- * session. A write that was already decided gets its response regardless of the caller's current
- * permissions: a write that took effect is never reported as having had none.
+ * <p>If the write itself is refused, the session stores the refusal as its response, unless the
+ * refusal is {@linkplain #isFinal not final}. If the session's rules refuse the write, or its
+ * caller is not authorized, nothing changes, not even the session. A write that was already decided
+ * gets its response regardless of the caller's current permissions: a write that took effect is
+ * never reported as having had none.
  */
 public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Command {
   private static final String SEQUENCE = "header.session.sequence";
@@ -130,6 +131,9 @@ public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Comm
       // The session keeps this refusal, or a delayed duplicate could succeed after a compaction.
       outcome = EntryRun.overBudget(e, view);
     }
+    if (!write.isFinal(outcome.result())) {
+      return outcome;
+    }
     Bytes reply = ResultCodec.encode(outcome.result());
     // Times do not count, because no decision may depend on them.
     if (reply.length() - ResultCodec.timeBytes(outcome.result()) > Limits.SESSION_REPLY_MAX_BYTES) {
@@ -182,6 +186,11 @@ public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Comm
   @Override
   public void requirePermissions(CommandRights rights) {
     write.requirePermissions(rights);
+  }
+
+  @Override
+  public boolean isFinal(Result result) {
+    return write.isFinal(result);
   }
 
   @Override

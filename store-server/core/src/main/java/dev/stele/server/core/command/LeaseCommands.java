@@ -16,6 +16,7 @@ import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Key;
@@ -54,8 +55,31 @@ public final class LeaseCommands {
    * @param holder 1 to {@link Limits#LEASE_HOLDER_MAX_BYTES} bytes
    * @param ttlMillis within the bounds of {@link Limits}
    */
-  public record AcquireLease(String name, String holder, long ttlMillis, Bytes metadata)
+  public record AcquireLease(
+      String name, String holder, long ttlMillis, Bytes metadata, boolean isTentative)
       implements ClientWrite {
+    public AcquireLease(String name, String holder, long ttlMillis, Bytes metadata) {
+      this(name, holder, ttlMillis, metadata, false);
+    }
+
+    /**
+     * The same write, with the same fingerprint, for a caller that continues to wait if the lease
+     * is held. Needs {@link FeatureLevels#TENTATIVE_ACQUISITIONS}.
+     */
+    public AcquireLease tentative() {
+      return new AcquireLease(name, holder, ttlMillis, metadata, true);
+    }
+
+    /** Whether an acquisition has found the lease held, and no session has stored that. */
+    public static boolean isHeld(Result result) {
+      return result instanceof Refusal refusal && refusal.reason() == Reason.LEASE_HELD;
+    }
+
+    @Override
+    public boolean isFinal(Result result) {
+      return !(isTentative && isHeld(result));
+    }
+
     @Override
     public Decision decide(View view, Stamp stamp) {
       return fieldRefusal(view)

@@ -134,5 +134,11 @@ public final class FeatureLevels {
   /** Changes no rule of the state. An entry has the ids of the writes that followers forwarded. */
   public static final int WRITE_IDS = 9;
 
+  /** A put of a bound fact must name a lease, or ask to unbind the fact. */
+  public static final int EXPLICIT_UNBINDING = 9;
+
+  /** The log accepts tentative acquisitions, whose LEASE_HELD no session stores. */
+  public static final int TENTATIVE_ACQUISITIONS = 9;
+
   private FeatureLevels() {}
 }
