@@ -234,7 +234,7 @@ final class RevertPropertyTest {
           operations.add(
               now.containsKey(key) && random.nextBoolean()
                   ? Operation.delete(Keys.raw(key))
-                  : Operation.put(
+                  : Operation.putUnbound(
                       Keys.raw(key),
                       body(now.getOrDefault(key, "").contains("bad") ? "bad" : word)));
         }
@@ -368,7 +368,7 @@ final class RevertPropertyTest {
             keys.stream()
                 .filter(key -> target.get(key) != null)
                 .<Operation>map(
-                    key -> Operation.put(Keys.raw(key), target.get(key).getBytes(UTF_8)))
+                    key -> Operation.putUnbound(Keys.raw(key), target.get(key).getBytes(UTF_8)))
                 .toList(),
             size / 4);
         return true;
