@@ -24,8 +24,9 @@ import java.util.concurrent.CompletableFuture;
  * of being sent to the restored store if it expects an earlier revision, or may have taken effect.
  *
  * <p>The queue is in memory only. Closing the client and the JVM's exit wait up to 3 s for it. It
- * does not take guarded writes, because their lease would have expired. Thread-safe; no method
- * blocks.
+ * does not take guarded writes, because their lease would have expired. For the same reason it
+ * names no lease, so from feature level 9 the store rejects its put of a bound fact. Thread-safe;
+ * no method blocks.
  */
 public interface Outbox extends AutoCloseable {
   /** The maximum number of queued writes. */
