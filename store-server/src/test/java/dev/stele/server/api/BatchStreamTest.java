@@ -9,8 +9,11 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.stele.proto.peer.v1.ForwardedCalls;
 import dev.stele.proto.peer.v1.ForwardedResults;
 import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.LeaseRef;
+import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.CommandLog;
@@ -20,6 +23,8 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -72,9 +77,13 @@ final class BatchStreamTest {
   }
 
   private void send(String key) {
+    send(put(key).build());
+  }
+
+  private void send(PutRequest request) {
     ForwardedCalls.Call.Builder write =
         ForwardedCalls.Call.newBuilder()
-            .setRequest(put(key).build().toByteString())
+            .setRequest(request.toByteString())
             .setOrigin("n2/1")
             .setTimeoutNanos(TimeUnit.SECONDS.toNanos(30));
     call.sendMessage(ForwardedCalls.newBuilder().addCalls(write).build().toByteArray());
@@ -121,6 +130,49 @@ final class BatchStreamTest {
 
     assertThat(end.join().reason()).isEqualTo(Reason.CORRUPT.name());
     assertThat(leader.revision()).isEqualTo(1);
+    assertThat(leader.meters.get("stele.api.requests").tag("outcome", "CORRUPT").timer().count())
+        .isOne();
+  }
+
+  @Test
+  void stoppingLeaderEndsAnIdleCall() throws Exception {
+    send("desired/a");
+    nextRevision();
+
+    leader.server().close(Duration.ofSeconds(5));
+
+    assertThat(end.join().status().getCode()).isEqualTo(Status.Code.OK);
+    assertThat(
+            end.join()
+                .trailers()
+                .get(Metadata.Key.of("stele-batches", Metadata.ASCII_STRING_MARSHALLER)))
+        .isEqualTo("1");
+  }
+
+  @Test
+  void writeWithManyFieldsWaitsForMemory() throws Exception {
+    LeaseRef guard = LeaseRef.newBuilder().setName("a").setToken(1).build();
+    try (Account hog = leader.memory().open("hog")) {
+      hog.record(Purpose.REQUEST, leader.memory().shares().clients() / 8 * 7);
+      send(put("desired/a").addAllGuards(Collections.nCopies(100, guard)).build());
+      await().until(() -> leader.memory().waiting() == 1 || end.isDone());
+      assertThat(end).isNotDone();
+    }
+
+    assertThat(ForwardedResults.parseFrom(responses.take()).getResultsCount()).isOne();
+  }
+
+  @Test
+  void leaderThatLacksMemoryKeepsNoIdleCall() throws Exception {
+    try (Account hog = leader.memory().open("hog")) {
+      long all = leader.memory().shares().clients();
+      hog.reserve(Purpose.REQUEST, all, Duration.ofMinutes(1), Runnable::run, _ -> {});
+      send("desired/a");
+
+      assertThat(nextRevision()).isEqualTo(1);
+      await().until(end::isDone);
+      assertThat(end.join().status().isOk()).isTrue();
+    }
   }
 
   @Test

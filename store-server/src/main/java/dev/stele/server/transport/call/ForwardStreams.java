@@ -105,6 +105,8 @@ final class ForwardStreams {
     /** The batch whose results have not arrived. */
     @Nullable ForwardedCall<?> current;
 
+    private int carried;
+
     Stream(Client client, ForwardedCall<?> first) {
       this.client = client;
       there =
@@ -114,6 +116,7 @@ final class ForwardStreams {
     void carry(ForwardedCall<?> batch) {
       there.sendMessage(batch.request);
       current = batch;
+      carried++;
       batch.call.onCancel(() ->
           serial.execute(() -> {
             if (batch.equals(current)) {
@@ -156,6 +159,11 @@ final class ForwardStreams {
 
     private void closed(Status status, Metadata trailers) {
       open.remove(this);
+      if (current != null
+          && Integer.toString(carried - 1).equals(trailers.get(BatchListener.RECEIVED))) {
+        // The leader ended the call before it read this batch.
+        current.sent = false;
+      }
       endBatch(status, trailers);
     }
 

@@ -9,9 +9,11 @@ import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.proto.peer.v1.ForwardedCalls;
 import dev.stele.proto.peer.v1.ForwardedResults;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
@@ -20,7 +22,9 @@ import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.call.UnaryCall.Handler;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -55,26 +59,64 @@ final class ForwardedBatch {
     this.runtime = runtime;
   }
 
-  /**
-   * Starts all writes. Runs on the event loop.
-   *
-   * @throws RefusedException if none was started
-   */
-  <Q extends Message> void serve(byte[] request, Handler<Q, ?> handler) {
+  /** Starts all writes once they have their memory, or refuses the call. Runs on the event loop. */
+  void serve(byte[] request, Handler<?, ?> handler) {
     long now = runtime.ticker().nanos();
-    long lastDeadline = now;
+    orRefuse(() -> {
+      List<ForwardedCalls.Call> calls =
+          RequestBytes.parse(ForwardedCalls.getDefaultInstance(), request, true).getCallsList();
+      reserve(calls.iterator(), now, () -> orRefuse(() -> start(calls, handler, now)));
+    });
+  }
+
+  /** Runs a step that throws {@link RefusedException} only before any write has started. */
+  private void orRefuse(Runnable step) {
+    try {
+      step.run();
+    } catch (RefusedException e) {
+      batch.refuse(e.failure());
+    }
+  }
+
+  /** Waits for the memory of each write as long as a call of its own would. */
+  private void reserve(Iterator<ForwardedCalls.Call> calls, long beganNanos, Runnable next) {
     Descriptor type = batch.rpc().prototype().getDescriptorForType();
-    List<Write<?>> all = new ArrayList<>();
-    for (ForwardedCalls.Call call :
-        RequestBytes.parse(ForwardedCalls.getDefaultInstance(), request, true).getCallsList()) {
-      ByteString encoded = call.getRequest();
-      long fields = FieldCount.of(encoded.newCodedInput(), type);
-      Reservation reserved =
-          batch.memory().tryReserve(Purpose.REQUEST, WRITE_BYTES + FIELD_BYTES * fields);
+    Account memory = batch.memory();
+    while (calls.hasNext()) {
+      ForwardedCalls.Call call = calls.next();
+      long fields = FieldCount.of(call.getRequest().newCodedInput(), type);
+      long bytes = WRITE_BYTES + FIELD_BYTES * fields;
+      Reservation reserved = memory.tryReserve(Purpose.REQUEST, bytes);
       if (reserved == null) {
-        throw new RefusedException(Failure.noMemory(batch.memory()));
+        Duration wait =
+            Call.memoryWait(call.getTimeoutNanos())
+                .minusNanos(runtime.ticker().nanos() - beganNanos);
+        memory.reserve(
+            Purpose.REQUEST,
+            bytes,
+            wait,
+            batch::resume,
+            granted -> {
+              if (granted == null) {
+                batch.refuse(Failure.noMemory(memory));
+              } else {
+                held.add(granted);
+                reserve(calls, beganNanos, next);
+              }
+            });
+        return;
       }
       held.add(reserved);
+    }
+    next.run();
+  }
+
+  private <Q extends Message> void start(
+      List<ForwardedCalls.Call> calls, Handler<Q, ?> handler, long now) {
+    long lastDeadline = now;
+    List<Write<?>> all = new ArrayList<>();
+    for (ForwardedCalls.Call call : calls) {
+      ByteString encoded = call.getRequest();
       // The follower has parsed it, so this fails only if the batch is damaged.
       Q parsed = RequestBytes.parse(batch.rpc(), encoded, true);
       Source source = batch.source().from(new Origin(call.getOrigin()));

@@ -72,6 +72,9 @@ public abstract class InboundCall {
     /** The caller can accept more responses again. */
     default void ready() {}
 
+    /** The connection waits for its calls to end. Repeated until this call has. */
+    default void connectionClosing() {}
+
     /** The transport has refused a request, and has closed the call. */
     default void refused() {}
 
@@ -163,6 +166,7 @@ public abstract class InboundCall {
 
   /** Counts and checks a further batch like a new call. Only on the event loop. */
   final void recheck(Runnable passed) {
+    beganNanos = ticker.nanos();
     connection.stats().called(1);
     checks.run(this, 0, passed);
   }
@@ -208,8 +212,9 @@ public abstract class InboundCall {
   /** Counts the call with Stele's reason, and returns the status in the terms of its protocol. */
   private Status count(Status status, Metadata trailers) {
     String outcome = times.outcome(status, trailers, connection);
-    // A stream's duration says nothing about its latency, and a batch times each of its writes.
-    if (!rpc.takesManyRequests() && !isBatch()) {
+    // A stream's duration says nothing about its latency, and a batch times each of its writes,
+    // unless it is refused as a whole.
+    if (!rpc.takesManyRequests() && (!isBatch() || trailers.containsKey(StatusMapping.REASON))) {
       times.ended(rpc.name(), outcome, ticker.nanos() - beganNanos);
     }
     return rpc.protocol().ended(this, status, trailers);

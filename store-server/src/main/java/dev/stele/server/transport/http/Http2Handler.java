@@ -205,6 +205,7 @@ final class Http2Handler extends Http2ConnectionHandler {
     if (warned == null) {
       Promise<Void> seen = context.executor().newPromise();
       warned = seen;
+      link.closing = true;
       if (connection().goAwaySent()
           || !context.channel().isActive()
           || link.connection.isEvicted()) {

@@ -411,6 +411,9 @@ final class HttpCall extends InboundCall {
     public void tick() {
       reader.tick();
       checkClient();
+      if (link.closing && isOpen()) {
+        arrive(() -> listener().connectionClosing());
+      }
     }
 
     @Override

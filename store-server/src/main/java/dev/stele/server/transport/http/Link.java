@@ -23,6 +23,9 @@ final class Link {
   final HttpRuntime runtime;
   final PartialInput partialInput;
 
+  /** Whether HTTP/2 has told the client to start no more calls. */
+  boolean closing;
+
   private boolean flushIsDue;
   private long millisSinceSent;
   private long kernelSends;

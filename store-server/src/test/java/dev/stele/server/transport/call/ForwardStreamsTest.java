@@ -153,6 +153,24 @@ final class ForwardStreamsTest {
   }
 
   @Test
+  void batchOnAStreamThatTheLeaderHasEndedWasNotSent() {
+    Leader<?, ?> stream = idleStream();
+    Batch unread = send();
+    stream.endAfter(1);
+
+    assertThat(unread.outcomes).singleElement().isInstanceOf(Forwarded.NotSent.class);
+  }
+
+  @Test
+  void batchThatTheLeaderHasReadButNotAnsweredHasAnUnknownOutcome() {
+    Leader<?, ?> stream = idleStream();
+    Batch lost = send();
+    stream.endAfter(2);
+
+    assertThat(lost.reason()).isEqualTo(Reason.OUTCOME_UNKNOWN);
+  }
+
+  @Test
   void oldStreamEndsItsLastBatchAtTheDeadline() {
     Leader<?, ?> stream = idleStream();
     Batch last = send();
@@ -200,6 +218,12 @@ final class ForwardStreamsTest {
 
     Listener<R> listener() {
       return listeners.getFirst();
+    }
+
+    void endAfter(int batches) {
+      Metadata trailers = new Metadata();
+      trailers.put(BatchListener.RECEIVED, Integer.toString(batches));
+      listener().onClose(Status.OK, trailers);
     }
 
     void respond() {
