@@ -187,6 +187,30 @@ final class LeaseWaitTest {
   }
 
   @Test
+  void callWhoseTurnWasTakenDoesNotReplaceItsQueuedRetry() throws Exception {
+    raiseToLevelNine();
+    hold("a");
+    QueuedLog log = new QueuedLog();
+    node.log = log;
+    AcquireLeaseRequest.Builder request = patient("a", "me").setHeader(tagged(1));
+    ListenableFuture<AcquireLeaseResponse> call = waiting(request);
+    CompletableFuture<ListenableFuture<AcquireLeaseResponse>> retry = new CompletableFuture<>();
+    Runnable retryBeforeCallQueuesAgain =
+        () -> {
+          retry.complete(waiting(request));
+          await().until(() -> node.leases.line.size() == 1);
+        };
+    next().turn().complete(new Turn.Yours(retryBeforeCallQueuesAgain));
+    log.next().decideAt(node);
+
+    await().until(() -> call.isDone() || node.leases.line.size() > 1);
+    assertThat(node.leases.line).hasSize(1);
+    assertThat(refused(call).reason()).isEqualTo(Reason.OUTCOME_UNKNOWN);
+    assertThat(retry.join()).isNotDone();
+    retry.join().cancel(true);
+  }
+
+  @Test
   void waitEndsShortlyBeforeCallDeadline() throws Exception {
     ListenableFuture<AcquireLeaseResponse> shortWait = waiting(patient("a", "me"));
     assertThat(next().deadlineNanos()).isEqualTo(SECOND_NANOS);

@@ -58,6 +58,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 
@@ -276,6 +277,7 @@ public final class LeasesService {
     /** The latest attempt of each write that waits for its turn. */
     private final Map<Attempt, Wait> queued = new ConcurrentHashMap<>();
 
+    private final AtomicLong arrivals = new AtomicLong();
     private final Function<Caller, Share> shares;
     private final SharedSlots waiters = new SharedSlots(LeaseRequests.MAX_WAITERS_ALL);
 
@@ -335,6 +337,7 @@ public final class LeasesService {
       private final LeaseParser.Acquire acquire;
       private final Optional<Attempt> attempt;
       private final long beganNanos;
+      private final long arrival = arrivals.incrementAndGet();
       private volatile boolean hasTimedOut;
 
       Wait(LeaseParser.Acquire acquire, long beganNanos) {
@@ -375,6 +378,10 @@ public final class LeasesService {
 
       @Override
       public CompletableFuture<Permit> permit(Call call) {
+        if (attempt.map(queued::get).filter(other -> other.arrival > arrival).isPresent()) {
+          // A retry has queued while this call had its turn. The caller now waits for that retry.
+          return CompletableFuture.completedFuture(new Denied(Failure.REPLACED));
+        }
         Optional<LeaseRequests.Turn.Yours> inFlight = attempt.map(deciding::get);
         if (inFlight.isPresent()) {
           // A retry of a write in flight. The log gives both the same response.
