@@ -77,7 +77,8 @@ final class WriteBatches {
     }
 
     static String message(SteleException why) {
-      return String.valueOf(why.getMessage()).replaceAll("then\\[\\d+]\\.(put|delete)\\.", "");
+      return String.valueOf(why.getMessage())
+          .replaceAll("(compares\\[\\d+]|then\\[\\d+]\\.(put|delete))\\.", "");
     }
 
     /** Only a put of its own takes an etcd key beyond the native limits. It fills a batch. */

@@ -488,6 +488,12 @@ final class ExportImportTest {
   }
 
   @Test
+  void anImportIntoAnEmptyFolderBlamesAMalformedKeyAndNotItsTransaction() {
+    assertThat(refused("{\"key\":\"desired/vacant/a/\",\"body\":{}}\n", "import -"))
+        .contains("line 1 (desired/vacant/a/): key has an empty segment");
+  }
+
+  @Test
   void aFileWithOneBadFactChangesNothingAndNamesItsLine() {
     ok(target, "{\"type\":\"object\"}", "kind set strict --type json --schema -");
     String good = "{\"key\":\"strict/a\",\"body\":{}}\n";
