@@ -294,7 +294,11 @@ final class ShardRecoveryTest {
     old.stop();
     passSeconds(15);
     assertThat(next.shards().owned()).hasSize(2);
-    assertThat(unsharded.controller.status().ready()).isFalse();
+    write("b");
+    passSeconds(1);
+    assertThat(next.seen).contains("b");
+    assertThat(unsharded.seen).isEmpty();
+    assertThat(unsharded.problems()).contains("stands by");
   }
 
   @ParameterizedTest
