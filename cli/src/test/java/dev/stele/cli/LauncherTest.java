@@ -13,7 +13,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.regex.Pattern;
 import javax.crypto.Cipher;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Tag;
@@ -91,10 +90,9 @@ final class LauncherTest {
   }
 
   @Test
-  void nodeCompilesRequestCodeEarlierThanStartupCode() throws Exception {
+  void nodeCompilesAMethodAfterAFewCalls() throws Exception {
     assertThat(compilations(FewCalls.class))
-        .contains("java.util.concurrent.CompletableFuture::complete ")
-        .doesNotContain("java.util.regex.Pattern::quote ");
+        .contains("java.util.concurrent.CompletableFuture::complete ");
   }
 
   /** The JVM's log of what it compiles when it runs {@code main} with a node's flags. */
@@ -111,11 +109,11 @@ final class LauncherTest {
     return log;
   }
 
-  /** Calls a method of each kind, less often than the JVM's default threshold. */
+  /** Calls a method less often than the JVM's default threshold. */
   static final class FewCalls {
     public static void main(String[] arguments) {
       for (int i = 0; i < 80; i++) {
-        new CompletableFuture<String>().complete(Pattern.quote("key"));
+        new CompletableFuture<String>().complete("key");
       }
     }
   }

@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -167,6 +168,8 @@ final class ConfigImportIT {
   void aTransactionThatChangesFiftyDocumentsStartsFewThreads() {
     List<String> names = IntStream.range(0, 50).mapToObj(i -> "many" + i).toList();
     String all = names.stream().map(name -> "${" + name + ":}").collect(Collectors.joining());
+    // The idle threads of earlier tests may not have ended yet.
+    Set<Thread> earlier = Thread.getAllStackTraces().keySet();
     try (var app = run("optional:stele:" + String.join(";stele:", names))) {
       Txn txn = store.facts().txn();
       names.forEach(name ->
@@ -174,6 +177,7 @@ final class ConfigImportIT {
       txn.commit().join();
       eventually(() -> assertThat(resolve(app, all)).isEqualTo("x".repeat(50)));
       assertThat(Thread.getAllStackTraces().keySet())
+          .filteredOn(thread -> !earlier.contains(thread))
           .filteredOn(thread -> thread.getName().matches("stele-(client-cache|config)-.*"))
           .hasSizeBetween(1, 10);
     }
